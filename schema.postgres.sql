@@ -492,7 +492,7 @@ CREATE TABLE onceward.pause (
   who         text NOT NULL,
   note        text
 );
--- The last revision that each agent has applied. Further rows have the last success of its jobs of opt-outs.
+-- The last revision that each agent has applied. Further rows name its jobs of opt-outs.
 CREATE TABLE onceward.pause_confirmation (agent text PRIMARY KEY, revision bigint NOT NULL);
 
 -- Delivery reports that an agent received for messages that may belong to another one, and the vendor ids that an opt-out may name.

@@ -1,5 +1,5 @@
-//! Finds the members who agree, and are blocked only by ordinary opt-outs that runs have added: beside
-//! other agents, or before 0.18.0. No yes ends those, because a person may have asked for one too.
+//! Finds the members who agree, and are blocked only by ordinary opt-outs that runs have added
+//! before 0.19.0. No yes ends those, because a person may have asked for one too.
 
 use std::collections::{BTreeMap, HashSet};
 

@@ -32,9 +32,10 @@ pub(crate) use self::refusals::ForgetRefusals;
 use self::run::Run;
 pub(crate) use self::run::digest_of;
 use crate::operations::messages::actions::held::unknown_job;
+use crate::operations::opt_outs::other_servers;
 use crate::operations::text::file::FileBytes;
 use crate::operations::{Kind, Operator, Refusal, Request};
-use crate::store::inbox::opt_outs::refusals::RefusingJob;
+use crate::store::inbox::opt_outs::refusals::awaited as awaited_refusals;
 use crate::store::inbox::{By, Did, jobs};
 
 /// A run, as the command reports it to the agent.
@@ -92,42 +93,76 @@ impl Request for RemoveJob {
 
     fn answer(&self, operator: &Operator, who: &str) -> Result<String, Refusal> {
         let _no_run = Run::exclude_others();
-        let job = jobs::named(&*operator.read()?, &self.name)?;
-        let name = self.name.clone();
-        let refusing = RefusingJob::named(&*operator.read()?, &name)?.unwrap_or_default();
-        if job.is_some() && !refusing.awaited_scopes.is_empty() && !self.yes {
-            let text = format!(
-                "Refusals of the job {name} are forgotten or lost, and messages wait until it reads them again. Without the job, those \
-                 messages go, also to the customers who refuse."
-            );
-            return Err(Refusal::in_field(Kind::Conflict, "yes", text));
+        let name = &self.name;
+        let job = jobs::named(&*operator.read()?, name)?;
+        let is_missing = other_servers::is_missing(operator, name)?;
+        if job.is_none() && !is_missing {
+            return Err(unknown_job(name));
+        }
+        if !self.yes {
+            self.ask_if_awaited(operator, is_missing)?;
         }
 
-        let by = By::new(who, Did::RemoveJob, None);
-        let is_removed = operator.write(move |turn| {
-            let is_removed = turn.remove_job(&name)?;
-            if is_removed {
-                turn.audit(&by, &name, None, None)?;
-            }
-            Ok(is_removed)
+        if is_missing {
+            other_servers::retire_job(operator, name)?;
+        }
+        let (by, removed) = (By::new(who, Did::RemoveJob, None), name.clone());
+        operator.write(move |turn| {
+            turn.remove_job(&removed)?;
+            turn.audit(&by, &removed, None, None)
         })?;
 
-        if !is_removed {
-            return Err(unknown_job(&self.name));
-        }
-        if job.is_some_and(|job| job.command == jobs::SUPPRESS) {
-            let name = &self.name;
-            return Ok(match refusals::retire(operator, name)? {
-                0 => format!("Removed the job {name}. No message waits for it any more."),
-                count => format!(
-                    "Removed the job {name}. Its refusals ({count}) still block messages, whatever the flags say. To end them, run \
-                     `onceward suppress remove --job {name}`."
-                ),
-            });
+        if job.is_none_or(|job| job.command == jobs::SUPPRESS) {
+            return self.what_is_left(operator);
         }
         Ok(format!(
             "Removed the job {}. Its messages and keys are kept, and queued messages will still be sent. If it runs again, it is treated as a new job.",
             self.name
         ))
+    }
+}
+
+impl RemoveJob {
+    /// Fails with a question if the removal would end a wait for refusals.
+    fn ask_if_awaited(&self, operator: &Operator, is_missing: bool) -> Result<(), Refusal> {
+        let name = &self.name;
+        let awaited = awaited_refusals(&*operator.read()?)?;
+        let cause = if is_missing {
+            format!(
+                "Another server has the job {name}, and messages wait on each server that has not run it. This gives up its refusals \
+                 there, until that server runs the job or starts again."
+            )
+        } else if awaited.iter().any(|(job, _)| job == name) {
+            format!(
+                "Refusals of the job {name} are forgotten or lost, and messages wait until it reads them again."
+            )
+        } else {
+            return Ok(());
+        };
+
+        let text = format!(
+            "{cause} Without the job, those messages go, also to the customers who refuse."
+        );
+        Err(Refusal::in_field(Kind::Conflict, "yes", text))
+    }
+
+    /// The result for a job of opt-outs.
+    fn what_is_left(&self, operator: &Operator) -> Result<String, Refusal> {
+        let name = &self.name;
+        let mut text = format!("Removed the job {name}.");
+
+        let count = refusals::retire(operator, name)?;
+        if count > 0 {
+            text += &format!(
+                " Its refusals ({count}) still block messages, whatever the flags say. To end them, run `onceward suppress remove --job {name}`."
+            );
+        }
+        if other_servers::is_missing(operator, name)? {
+            text += " Messages in its scope wait while another server has the job or its refusals. Remove them there too, or if that server is \
+                     lost, repeat this command.";
+        } else if count == 0 {
+            text += " No message waits for it any more.";
+        }
+        Ok(text)
     }
 }

@@ -1,8 +1,7 @@
 //! A run of a job with `[opt_outs]`. `consent.rs` reads its answers, `difference.rs` compares them with
 //! its refusals, and `refusals.rs` adds the new ones.
 //!
-//! Refusals are not replicated. Beside other agents, the run therefore adds ordinary opt-outs, and
-//! never changes or lifts one. Either way, a run without news writes none.
+//! Refusals are not replicated, so each agent runs the job itself (`src/store/inbox/jobs/shared.rs`).
 
 use std::collections::HashSet;
 use std::sync::PoisonError;
@@ -25,7 +24,6 @@ use crate::operations::{ImportOptOuts, Kind, Operator, Refusal, Request};
 use crate::spreadsheet::table::exact::Format;
 use crate::store::inbox::jobs;
 use crate::store::inbox::opt_outs::refusals::{RefusingJob, exclude_others};
-use crate::store::outbox::suppress::rows::note_of_job;
 
 /// A later run raises an alert if it adds more refusals than this, and more than there were.
 const ADDED_MAX: u32 = 100;
@@ -89,7 +87,7 @@ impl Request for OptOutJob {
             return self.preview(operator, added?);
         }
 
-        Run::watch(operator, &self.run, jobs::SUPPRESS, |run, _| {
+        let mut succeeded = Run::watch(operator, &self.run, jobs::SUPPRESS, |run, _| {
             let mut added = added?;
             // A later run may have read a no where this one has a yes.
             if run.is_overtaken {
@@ -110,7 +108,11 @@ impl Request for OptOutJob {
                 .warnings
                 .extend(name_once(run, &added.left_behind));
             Ok(added.report)
-        })
+        })?;
+
+        let unpublished = opt_outs::other_servers::publish_if_stopped(operator)?;
+        succeeded.report.warnings.extend(unpublished);
+        Ok(succeeded)
     }
 }
 
@@ -118,7 +120,6 @@ impl OptOutJob {
     fn add(&self, operator: &Operator, output: &[u8], who: &str) -> Result<Added, Refusal> {
         let _only_upload = UPLOAD.lock().unwrap_or_else(PoisonError::into_inner);
         let name = &self.run.name;
-        let is_shared = jobs::shared::has_peers(&*operator.read()?)?;
         let scope = opt_outs::scope::checked(&self.covers, operator)?;
         let output = if self.is_outdated(operator)? {
             &[]
@@ -130,7 +131,7 @@ impl OptOutJob {
 
         let invalid_cells = answers.invalid.count;
         let new = std::mem::take(&mut difference.new);
-        let (imports, warnings) = self.imports(operator, new, is_shared, &mut answers.invalid)?;
+        let (imports, warnings) = self.imports(operator, new, &mut answers.invalid);
         let rejected = (answers.invalid.count - invalid_cells) as usize;
 
         let new: usize = imports.iter().map(|import| import.recipients.len()).sum();
@@ -144,12 +145,7 @@ impl OptOutJob {
             ..OptOutsReport::default()
         };
 
-        let before = if is_shared {
-            report.known.max(difference.stored)
-        } else {
-            difference.stored
-        };
-        let has_doubled = report.new > before.max(ADDED_MAX);
+        let has_doubled = report.new > difference.stored.max(ADDED_MAX);
         let job = self.store_guards(operator, &difference, has_doubled)?;
         if difference.needs_person(&job, has_doubled, self.confirmed) {
             report.unconfirmed = Some(difference.ending());
@@ -158,21 +154,15 @@ impl OptOutJob {
         }
 
         if !imports.is_empty() {
-            report.warnings = match (self.dry_run, is_shared) {
-                (true, _) => warnings,
-                (false, true) => publish(operator, imports, who)?,
-                (false, false) => {
-                    refusals::note(operator, name, &scope)?;
-                    for import in imports {
-                        refusals::add(operator, name, &import.recipients, &import.covers, who)?;
-                    }
-                    warnings
-                }
-            };
             let mut seen = HashSet::new();
-            report
-                .warnings
-                .retain(|warning| seen.insert(warning.clone()));
+            report.warnings = warnings;
+            report.warnings.retain(|one| seen.insert(one.clone()));
+        }
+        if !imports.is_empty() && !self.dry_run {
+            refusals::note(operator, name, &scope)?;
+            for import in imports {
+                refusals::add(operator, name, &import.recipients, &import.covers, who)?;
+            }
         }
 
         // An inverted query would name those who refuse.
@@ -195,19 +185,15 @@ impl OptOutJob {
         &self,
         operator: &Operator,
         new: Vec<(Covers, Vec<String>)>,
-        is_shared: bool,
         invalid: &mut Invalid,
-    ) -> Result<(Vec<ImportOptOuts>, Vec<String>), Refusal> {
+    ) -> (Vec<ImportOptOuts>, Vec<String>) {
         let mut checked = OptOutsChanged::default();
         let mut imports = Vec::new();
-        for (covers, mut recipients) in new {
-            if is_shared {
-                recipients = opt_outs::without_known(operator, recipients, &covers)?;
-            }
+        for (covers, recipients) in new {
             let mut import = ImportOptOuts {
                 recipients,
                 covers,
-                note: Some(note_of_job(&self.run.name, self.note.as_deref())),
+                note: self.note.clone(),
                 dry_run: false,
             };
 
@@ -220,7 +206,7 @@ impl OptOutJob {
                 imports.push(import);
             }
         }
-        Ok((imports, checked.warnings))
+        (imports, checked.warnings)
     }
 
     /// Whether a later run has succeeded since this one began, or the refusals were forgotten since.
@@ -277,10 +263,9 @@ impl OptOutJob {
     fn end(&self, operator: &Operator, added: &Added, who: &str) -> Result<(), Refusal> {
         let report = &added.report;
         if report.new + report.known + report.agreeing == 0
-            && !added.job.awaited_scopes.is_empty()
-            && opt_outs::has_had_refusals(operator, &self.run.name)?
+            && self.lacks_refusals(operator, added)?
         {
-            let text = "its query has returned no valid answer, so it cannot have read its refusals again. Correct the query";
+            let text = "its query has returned no valid answer, so it cannot have read the refusals that messages wait for. Correct the query";
             return Err(Refusal::new(Kind::No, text));
         }
 
@@ -298,6 +283,19 @@ impl OptOutJob {
             operator.write(move |turn| turn.store_refusing_job(&name, &job))?;
         }
         Ok(())
+    }
+
+    /// Whether the job is known to have refusals that this agent has lost, or has never read.
+    fn lacks_refusals(&self, operator: &Operator, added: &Added) -> Result<bool, Refusal> {
+        let name = &self.run.name;
+        let missing = jobs::shared::missing(&*operator.read()?)?;
+        if missing
+            .iter()
+            .any(|job| job.name == *name && job.has_refusals)
+        {
+            return Ok(true);
+        }
+        Ok(!added.job.awaited_scopes.is_empty() && opt_outs::has_had_refusals(operator, name)?)
     }
 
     fn preview(
@@ -331,19 +329,6 @@ impl OptOutJob {
         let job = jobs::named(&*operator.read()?, &self.run.name)?;
         Ok(findings(&answers).preview(job.as_ref(), report))
     }
-}
-
-/// Adds ordinary opt-outs, and returns the warnings.
-fn publish(
-    operator: &Operator,
-    imports: Vec<ImportOptOuts>,
-    who: &str,
-) -> Result<Vec<String>, Refusal> {
-    let mut warnings = Vec::new();
-    for import in imports {
-        warnings.extend(import.answer(operator, who)?.warnings);
-    }
-    Ok(warnings)
 }
 
 /// Records the members who are blocked in vain, and names those that are new.

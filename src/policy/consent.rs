@@ -122,6 +122,14 @@ fn native_channels(message: &Message) -> Vec<String> {
 }
 
 impl OptOut {
+    /// All advertising. It stands in for the scope of a job that has recorded none.
+    pub(crate) fn advertising() -> Self {
+        Self {
+            class: Class::Advertising.as_str().to_owned(),
+            ..Self::default()
+        }
+    }
+
     fn covers(&self, message: &Message, channels: &[String]) -> bool {
         self.covers_destination(message.destination.as_str())
             && Class::parse(&self.class).is_none_or(|class| class == message.class)

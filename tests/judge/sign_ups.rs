@@ -1,8 +1,8 @@
-//! Members tick, untick and clear their box, and the shop queues a coupon for everybody in the same
-//! commit. The job reads the flags only later, and the agent is killed in between.
+//! Members sign up, tick, untick and clear their box, and the shop queues a coupon for everybody in the
+//! same commit. Each agent's job reads the flags only later, and agents are killed in between.
 //!
-//! **Nobody gets a coupon whose flag was no or empty at the last run, and whoever had agreed before her
-//! coupon was queued gets it.** The first half also holds when a second agent joins while the first is down.
+//! **Nobody gets a coupon whose flag was no or empty when it was queued, and whoever had agreed gets it,
+//! once.** That also holds when a second agent joins, before and after it has the job.
 
 use fastrand::Rng;
 
@@ -10,141 +10,133 @@ use crate::members::{coupon, number, run, set_flags, write_job};
 use crate::postgres::Server;
 use crate::support::{Agent, World, load, wait};
 
-const MEMBERS: usize = 6;
 const FLAGS: [&str; 3] = ["Y", "N", ""];
 
 struct Shop<'a> {
-    world: World,
-    agent: Option<Agent>,
-    server: Option<&'a Server>,
-    flags: [&'static str; MEMBERS],
-    /// The flags at the last run.
-    read: [&'static str; MEMBERS],
-}
-
-fn world_with(server: Option<&Server>) -> World {
-    let world = World::with(&server.map_or(String::new(), |server| Server::settings(server.port)));
-    world.move_to_zone_at_noon();
-    world
+    servers: Vec<(World, Option<Agent>)>,
+    database: Option<&'a Server>,
+    /// Each member's flag.
+    flags: Vec<&'static str>,
+    dice: Rng,
 }
 
 impl<'a> Shop<'a> {
-    fn open(server: Option<&'a Server>) -> Self {
-        let world = world_with(server);
-        write_job(&world, "withdrawals", "ADVERTISING");
-        let flags = std::array::from_fn(|member| FLAGS[member % 3]);
+    fn open(database: Option<&'a Server>) -> Self {
         let mut shop = Self {
-            agent: Some(world.start()),
-            world,
-            server,
-            flags,
-            read: flags,
+            servers: Vec::new(),
+            database,
+            flags: FLAGS.to_vec(),
+            dice: Rng::with_seed(load::seed("JUDGE_SEED", 5)),
         };
-        shop.run_job();
+        shop.add_server();
+        shop.run_job(0);
         shop
     }
 
-    fn run_job(&mut self) {
-        set_flags(&self.world, (0..).zip(self.flags));
-        run(&self.world, &["withdrawals"]);
-        self.read = self.flags;
+    fn add_server(&mut self) {
+        let source = self.database.map(|one| Server::settings(one.port));
+        let world = World::with(&source.unwrap_or_default());
+        world.move_to_zone_at_noon();
+        let agent = world.start();
+        self.servers.push((world, Some(agent)));
     }
 
-    fn advertise(&self, round: &str) {
-        for member in 0..MEMBERS as u32 {
-            let key = format!("{round}:{member}");
-            match self.server {
-                None => drop(coupon(&self.world, &key, member)),
-                Some(server) => drop(server.sql(&format!(
+    fn run_job(&self, server: usize) {
+        let world = &self.servers[server].0;
+        write_job(world, "withdrawals", "ADVERTISING");
+        set_flags(world, (0..).zip(self.flags.iter().copied()));
+        run(world, &["withdrawals"]);
+    }
+
+    /// Changes some flags, adds a member, and queues the coupons. Each server gets some of them.
+    fn advertise(&mut self, round: &str) {
+        for _ in 0..2 {
+            let member = self.dice.usize(..self.flags.len());
+            self.flags[member] = FLAGS[self.dice.usize(..3)];
+        }
+        self.flags.push(FLAGS[self.flags.len() % 3]);
+
+        for member in 0..self.flags.len() as u32 {
+            let key = format!("{round}:{member:03}");
+            match self.database {
+                Some(database) if member % 3 > 0 => drop(database.sql(&format!(
                     "INSERT INTO onceward.outbox (dedup_key, kind, recipient, payload, class)
                      VALUES ('{key}', 'K', '{}', '{{\"text\": \"{key}\"}}', 'ADVERTISING')",
                     number(member)
                 ))),
+                _ => {
+                    let (world, _) = &self.servers[member as usize % self.servers.len()];
+                    coupon(world, &key, member);
+                }
             }
         }
+        wait("each waits for a job", || {
+            self.coupons(round, "reason GLOB 'JOB_WAIT:*'").len() == self.flags.len()
+        });
     }
 
-    fn campaigns(&mut self) {
-        let mut dice = Rng::with_seed(load::seed("JUDGE_SEED", 5));
-        for round in 0..load::size(6, 40) {
-            let round = round.to_string();
-            for _ in 0..3 {
-                self.flags[dice.usize(..MEMBERS)] = FLAGS[dice.usize(..3)];
+    /// The coupons of all servers that meet the condition, by member, each with the vendor's count.
+    fn coupons(&self, round: &str, condition: &str) -> Vec<u32> {
+        let sql = format!(
+            "SELECT dedup_key, message_id FROM inbox WHERE dedup_key GLOB '{round}:*' AND {condition}"
+        );
+        let mut found = Vec::new();
+        for (world, _) in &self.servers {
+            for row in world.rows("inbox", &sql).lines() {
+                let (key, id) = row.split_once('|').unwrap();
+                let requests = self.servers.iter().map(|(one, _)| one.requests(id));
+                found.push((key.to_owned(), requests.sum()));
             }
+        }
+        found.sort();
+        found.into_iter().map(|(_, requests)| requests).collect()
+    }
+
+    fn judge(&self, round: &str) {
+        let ended = || self.coupons(round, "status IN ('SENT', 'SKIPPED')");
+        wait("each has ended", || ended().len() == self.flags.len());
+        let expected = self.flags.iter().map(|flag| u32::from(*flag == "Y"));
+        assert_eq!(ended(), Vec::from_iter(expected), "{round}");
+    }
+
+    fn campaigns(&mut self, name: &str) {
+        for round in 0..load::size(3, 20) {
+            let round = format!("{name}{round}");
             self.advertise(&round);
-            let before = settled(&self.world, &round);
-            for (status, flag) in before.iter().zip(self.read) {
-                assert_eq!(status == "SENT", flag == "Y", "{before:?} {:?}", self.read);
+            for server in 0..self.servers.len() {
+                if self.dice.bool() {
+                    let (world, agent) = &mut self.servers[server];
+                    agent.take().unwrap().kill();
+                    *agent = Some(world.start());
+                }
+                self.run_job(server);
             }
-
-            if dice.bool() {
-                self.agent.take().unwrap().kill();
-                self.agent = Some(self.world.start());
-            }
-            self.run_job();
-
-            let goes = |member: usize| before[member] == "SENT" || self.flags[member] == "Y";
-            let expected = Vec::from_iter(
-                (0..MEMBERS).map(|member| if goes(member) { "SENT" } else { "SKIPPED" }),
-            );
-            wait("the run has decided", || {
-                settled(&self.world, &round) == expected
-            });
+            self.judge(&round);
         }
     }
-}
-
-/// The status of each coupon, once it has ended or waits for a job.
-fn settled(world: &World, round: &str) -> Vec<String> {
-    let sql = format!(
-        "SELECT status FROM inbox WHERE dedup_key GLOB '{round}:*' AND (status IN ('SENT', 'SKIPPED') OR reason GLOB 'JOB_WAIT:*')
-          ORDER BY dedup_key"
-    );
-    let read = || Vec::from_iter(world.rows("inbox", &sql).lines().map(str::to_owned));
-
-    let statuses = std::cell::RefCell::new(Vec::new());
-    wait("each has ended or waits", || {
-        statuses.replace(read());
-        statuses.borrow().len() == MEMBERS
-    });
-    statuses.into_inner()
 }
 
 #[test]
 fn a_coupon_follows_the_flag_in_sqlite() {
-    Shop::open(None).campaigns();
+    Shop::open(None).campaigns("alone");
 }
 
 #[test]
 #[ignore = "needs PostgreSQL"]
-fn a_coupon_follows_the_flag_in_postgresql_also_when_a_second_agent_joins() {
-    let server = Server::start();
-    let mut shop = Shop::open(Some(&server));
-    shop.campaigns();
-    shop.flags[..3].copy_from_slice(&FLAGS);
-    shop.run_job();
-    assert_eq!(server.sql("SELECT count(*) FROM onceward.suppress"), "0");
-    wait("the scope is published", || {
-        server.sql("SELECT count(*) FROM onceward.pause_confirmation WHERE agent LIKE '%unshared%'")
-            == "1"
-    });
-    shop.agent.take().unwrap().kill();
+fn a_coupon_follows_the_flag_in_postgresql_also_with_two_agents() {
+    let database = Server::start();
+    let mut shop = Shop::open(Some(&database));
+    shop.campaigns("alone");
 
-    let second = world_with(Some(&server));
-    let _second = second.start();
+    shop.add_server();
     shop.advertise("joined");
-    server.insert("order", 1);
-    assert_eq!(settled(&second, "joined"), ["PENDING"; MEMBERS]);
-    wait("the order goes", || second.count("SENT") == 1);
-    let unshared = "SELECT count(*) FROM inbox WHERE reason GLOB '*another agent has shared*'";
-    assert_eq!(second.rows("inbox", unshared), MEMBERS.to_string());
+    shop.run_job(0);
+    let without_job = &shop.servers[1].0;
+    without_job.ends(&without_job.insert("order"), "SENT", 1);
+    assert_eq!(without_job.count("SENT"), 1);
+    shop.run_job(1);
+    shop.judge("joined");
 
-    shop.agent = Some(shop.world.start());
-    shop.run_job();
-    let expected = shop
-        .flags
-        .map(|flag| if flag == "Y" { "SENT" } else { "SKIPPED" });
-    wait("the refusals have arrived", || {
-        settled(&second, "joined") == expected
-    });
+    shop.campaigns("both");
+    assert_eq!(database.sql("SELECT count(*) FROM onceward.suppress"), "0");
 }

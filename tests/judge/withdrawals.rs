@@ -229,7 +229,7 @@ impl Shop {
             .collect()
     }
 
-    /// The coupons that the job refuses wait for a run, which here reads the flags of the last one.
+    /// The coupons wait for a run, which here reads the flags of the last one.
     fn advertise_after_a_step(&self) {
         let coupons = self.advertise("after");
         let count = |condition: &str| {

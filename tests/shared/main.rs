@@ -1,6 +1,9 @@
 //! Several agents on one PostgreSQL: the real programs behind PgBouncer, and the vendor's own
 //! count.
 
+#[path = "../support/members.rs"]
+#[allow(dead_code, reason = "other suites use the rest")]
+mod members;
 #[path = "../support/postgres.rs"]
 mod postgres;
 #[path = "../support/mod.rs"]

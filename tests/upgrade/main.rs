@@ -9,6 +9,9 @@
 //!
 //! A migrated schema must equal a fresh one.
 
+#[path = "../support/members.rs"]
+#[allow(dead_code, reason = "other suites use the rest")]
+mod members;
 #[cfg(feature = "postgres")]
 #[path = "../support/postgres.rs"]
 mod postgres;
@@ -31,6 +34,7 @@ mod from_0_15_0;
 mod from_0_15_1;
 mod from_0_16_0;
 mod from_0_17_0;
+mod from_0_18_0;
 mod from_0_2_0;
 mod from_0_3_0;
 mod from_0_4_0;

@@ -106,3 +106,56 @@ fn its_agent_shares_an_outbox_until_it_is_refused_and_again_after_a_downgrade() 
     assert_requests(&old, &["by-previous", "after-upgrade"]);
     assert_requests(&latecomer, &["last"]);
 }
+
+/// Only the first of two servers has a job of opt-outs. Whichever is upgraded first, the second sends
+/// no coupon until it has been upgraded and has run the job.
+#[test]
+#[cfg(feature = "postgres")]
+#[ignore = "needs PostgreSQL and the previous release"]
+fn no_order_of_upgrading_two_servers_sends_to_a_refuser() {
+    use crate::members::{number, set_flags, write_job};
+    use crate::release::Release;
+    use crate::shared_outbox::{server_with, source_settings};
+    use crate::support::{World, side_by_side};
+
+    let run_job = |release: Release, world: &World, first_flag| {
+        write_job(world, "withdrawals", "ADVERTISING");
+        set_flags(world, [(1, first_flag), (2, "Y")]);
+        let mut job = release.program(world, &["job", "withdrawals"]);
+        let output = job.env("PATH", world.path("bin")).output().unwrap();
+        assert!(output.status.success(), "{output:?}");
+    };
+
+    side_by_side([[Current, Previous], [Previous, Current]], |releases| {
+        let server = server_with(&Previous.run(&World::new(), &["schema", "--postgres"]));
+        let worlds = [(); 2].map(|()| Previous.world(&source_settings(&server)));
+        worlds.iter().for_each(World::move_to_zone_at_noon);
+        let agents = worlds.each_ref().map(|world| Previous.start(world));
+        run_job(Previous, &worlds[0], "Y");
+        let jobs = "SELECT count(*) FROM onceward.pause_confirmation WHERE revision > 0";
+        wait("the job is shared", || server.sql(jobs) == "1");
+        agents.into_iter().for_each(|agent| agent.stop());
+
+        run_job(releases[0], &worlds[0], "N");
+        let second = releases[1].start(&worlds[1]);
+        server.sql(&format!(
+            "INSERT INTO onceward.outbox (message_id, dedup_key, kind, recipient, payload, class)
+             VALUES ('no', 'no', 'K', '{}', '{{}}', 'ADVERTISING'), ('yes', 'yes', 'K', '{}', '{{}}', 'ADVERTISING')",
+            number(1),
+            number(2)
+        ));
+        let waiting =
+            "SELECT reason GLOB 'JOB_WAIT:*another *' FROM inbox WHERE message_id = 'yes'";
+        wait("advertising waits without a limit", || {
+            worlds[1].ask("inbox", waiting) == Some(true)
+        });
+
+        second.stop();
+        let _second = Current.start(&worlds[1]);
+        wait("the coupons are decided", || {
+            run_job(Current, &worlds[1], "N");
+            [server.count("SENT"), server.count("SKIPPED")] == [1, 1]
+        });
+        assert_requests(&worlds[1], &["yes"]);
+    });
+}

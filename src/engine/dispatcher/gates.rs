@@ -17,12 +17,14 @@
 //!   outbox.
 //! - If a hold can meet a list, `src/lists/preview/forecast.rs` predicts it.
 
+mod jobs;
+
 use std::slice;
 use std::time::{Duration, Instant};
 
 use super::failover::Placement;
 use super::plan::{Claim, Planner};
-use crate::base::clock::{self, Now};
+use crate::base::clock;
 use crate::engine::destination::Destination;
 use crate::ingest::render;
 use crate::model::lifecycle::Status;
@@ -30,7 +32,6 @@ use crate::model::message::Message;
 use crate::model::reason::{Occasion, ReasonCode};
 use crate::policy::{Stage, Verdict, consent, wait_for_clock};
 use crate::store::inbox::doubt::restore;
-use crate::store::inbox::jobs::first_run;
 use crate::store::inbox::jobs::refused::Refused;
 use crate::store::inbox::record::age;
 use crate::store::inbox::record::doubt::Cause;
@@ -53,7 +54,7 @@ const GATES: [Gate; 16] = [
     not_opted_out,
     policy_allows_it_now,
     age_is_known,
-    its_job_has_run,
+    jobs::have_run,
     |planner, candidate| no_hold_is_due(planner, candidate, Occasion::Claim),
     within_limits,
 ];
@@ -427,67 +428,6 @@ fn policy_allows_it_now(
         Verdict::Skip(reason) => Ok(Decision::End(Status::Skipped, reason)),
         Verdict::Expire(reason) => Ok(Decision::End(Status::Expired, reason)),
     }
-}
-
-/// Postpones a message that a job's next run may still stop. After a start, a message with a
-/// deadline waits for at most half of the time in which it can go.
-fn its_job_has_run(
-    planner: &Planner<'_>,
-    candidate: &mut Candidate<'_>,
-) -> rusqlite::Result<Decision> {
-    let Planner {
-        turn,
-        started,
-        jobs_awaited_since: since,
-        mono,
-        now,
-        ..
-    } = *planner;
-    let message = &candidate.waiting.message;
-    let settings = planner.rules.policy.settings();
-    if let Some(reason) = first_run::lacks_refusals(turn, settings, message)? {
-        let recheck_ms = now.ms + clock::ms(first_run::WAIT_MAX);
-        let until_ms = recheck_ms.min(message.expires_at_ms.unwrap_or(recheck_ms));
-        return Ok(Decision::Postpone { until_ms, reason });
-    }
-
-    let waited = mono.saturating_duration_since(since);
-    if waited >= first_run::WAIT_MAX {
-        return Ok(Decision::Pass);
-    }
-
-    let Some((job, end)) = first_run::awaited(turn, message, started, since, mono, now.ms)? else {
-        return Ok(Decision::Pass);
-    };
-
-    let mut until_ms = now.ms + clock::ms(end - mono);
-    let age_from_ms = age::start_ms(turn, message)?;
-    let verdict_at = |ms| {
-        let policy = &planner.rules.policy;
-        policy.judge_aged(message, age_from_ms, Stage::Claim, Now::sure(ms))
-    };
-    if let Some(deadline_ms) = message.expires_at_ms {
-        // The hours for advertising may end before the deadline.
-        let last_ms = match verdict_at(now.ms) {
-            Verdict::Go(Some(last_ms)) => last_ms.min(deadline_ms),
-            _ => deadline_ms,
-        };
-        let first_ms = message.not_before_ms.max(now.ms - clock::ms(waited));
-        until_ms = until_ms.min(first_ms.midpoint(last_ms));
-    }
-
-    let would_be_lost = match verdict_at(until_ms) {
-        Verdict::Go(_) => false,
-        Verdict::Wait { until_ms, .. } => message.expires_at_ms.is_some_and(|ms| ms <= until_ms),
-        Verdict::Expire(_) | Verdict::Skip(_) => true,
-    };
-    if until_ms <= now.ms || would_be_lost {
-        return Ok(Decision::Pass);
-    }
-    Ok(Decision::Postpone {
-        until_ms,
-        reason: first_run::reason(&job),
-    })
 }
 
 /// Postpones a message whose age matters until the clock is trusted. After a reboot, a clock that

@@ -27,7 +27,6 @@ use crate::lists::options::key::BatchName;
 use crate::model::fingerprint;
 use crate::operations::{Operator, Refusal};
 use crate::store::inbox::identity::missing::MissingPeriod;
-use crate::store::inbox::jobs::shared::SharedJobs;
 use crate::store::inbox::rules::holds::whole_list::ListHold;
 use crate::store::inbox::{self, Fact};
 use crate::store::outbox::OWN;
@@ -290,11 +289,11 @@ fn source_for_new<'a>(operator: &'a Operator, options: &ListOptions) -> Result<&
         .map(|source| source.name.as_str());
     for name in BTreeSet::from_iter(names) {
         let (mut store, this) = operator.connect(name)?;
-        // A dry run has no agent.
-        let started = operator
-            .running()
-            .map_or_else(|_| clock::mono(), |agent| agent.started);
-        if SharedJobs::of(&*operator.read()?, name, store.peers(&this)?, started)?.has_peers {
+        if store
+            .agents(&this)?
+            .iter()
+            .any(|one| !one.is_this && one.seen_at_ms.is_some())
+        {
             return Ok(name);
         }
     }

@@ -6,8 +6,10 @@ pub(crate) const UNDELIVERED: &str = "UNDELIVERED: the vendor has reported that 
 /// Holds a message that was fetched from a shared outbox, until the action that fetched it is
 /// applied.
 pub(crate) const FETCHED: &str = "HOLD: fetched from the shared outbox";
-/// A `GLOB` pattern for the reason of a message that a job refuses, and that waits for its next run.
+/// A `GLOB` pattern for the reason of a message that waits until a job has read its customer's flag.
 pub(crate) const WAITS_FOR_FLAG: &str = "JOB_WAIT: the job *";
+/// The same, only if the job refuses the message so far.
+pub(crate) const WAITS_FOR_YES: &str = "JOB_WAIT: the job * has read that this customer refuses*";
 /// How the detail of a destination's KIND_WAITS begins. The kinds follow, separated by `, `.
 pub(crate) const KINDS_WAITING: &str = "unknown outcomes for messages of kind ";
 /// The detail of HOLD and CANCEL when the operator wrote no note.

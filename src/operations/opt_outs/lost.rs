@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use super::{Covers, in_outbox, scope};
 use crate::config::job_file;
-use crate::model::message::Class;
 use crate::operations::{Operator, Refusal};
 use crate::store::inbox::jobs;
 use crate::store::outbox::suppress::refusing_jobs;
@@ -43,20 +42,12 @@ fn with_known_jobs(
     mut scopes: BTreeMap<String, Covers>,
 ) -> Result<BTreeMap<String, Covers>, Refusal> {
     let inbox = operator.read()?;
-    for job in jobs::all(&inbox)? {
-        if job.command != jobs::SUPPRESS {
-            continue;
-        }
-
+    for job in jobs::of_opt_outs(&inbox)? {
         // A release before 0.18.0 has recorded the scope only with a refusal.
-        let advertising = Covers {
-            class: Class::Advertising.as_str().to_owned(),
-            ..Covers::default()
-        };
         let last = jobs::setup(&inbox, &job.name)?
             .scope
             .or_else(|| scopes.remove(&job.name));
-        scopes.insert(job.name, last.unwrap_or(advertising));
+        scopes.insert(job.name, last.unwrap_or_else(Covers::advertising));
     }
     Ok(scopes)
 }

@@ -1,46 +1,18 @@
-//! What the commands know about jobs of opt-outs: their own refusals, and the ordinary opt-outs that
-//! they add beside other agents, whose notes name the job.
+//! What the commands know about the refusals of jobs of opt-outs.
 
-use std::collections::{BTreeSet, HashSet};
+use std::collections::BTreeSet;
 
 use rusqlite::Connection;
 
-use super::{Covers, Listed, find};
+use super::Listed;
 use crate::base::text::remark::{Remark, remark};
 use crate::model::recipient;
 use crate::operations::{Operator, Refusal};
 use crate::store::inbox::jobs;
 use crate::store::inbox::opt_outs::refusals::{self, RefusingJob};
 
-/// The number of recipients that are looked up at a time.
-const BATCH: usize = 10_000;
 /// Subtracted from a refusal's id in the list, where the refusals follow all opt-outs.
 const LISTED_BELOW: i64 = 1 << 50;
-
-/// The numbers that have no opt-out with this scope, each once. That of an erased customer counts,
-/// so that her number is not stored again.
-pub(crate) fn without_known(
-    operator: &Operator,
-    numbers: Vec<String>,
-    scope: &Covers,
-) -> Result<Vec<String>, Refusal> {
-    let region = operator.settings.agent.region;
-
-    let mut new = Vec::new();
-    let mut new_keys = HashSet::new();
-    for batch in numbers.chunks(BATCH) {
-        let known = find(operator, batch)?;
-        for text in batch {
-            let mut keys = recipient::keys(text, region);
-            keys.truncate(1);
-            let is_known = known.scopes(&keys).iter().any(|one| one.is_same(scope));
-            if !is_known && new_keys.insert(keys.concat()) {
-                new.push(text.clone());
-            }
-        }
-    }
-    Ok(new)
-}
 
 /// Up to `limit` refusals as rows of the list, with an id below `before`, optionally of one recipient.
 pub(super) fn list(

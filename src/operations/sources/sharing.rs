@@ -6,13 +6,11 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::base::clock;
 use crate::base::text::format;
 use crate::operations::text::words;
 use crate::operations::{Kind, Operator, Refusal, Request};
-use crate::store::inbox::jobs::shared::{SharedJob, SharedJobs};
 use crate::store::inbox::{By, Did};
-use crate::store::outbox::shared::{Reassigned, SILENCE_MIN, SharingAgent};
+use crate::store::outbox::shared::{Reassigned, SharingAgent};
 
 /// The timeout for statements that change many rows. Reassigning a million messages takes a few
 /// minutes.
@@ -70,29 +68,6 @@ impl Request for Reassign {
         let from = &agent.id;
         let last_seen = agent.seen_at_ms.unwrap_or_default();
         let last_seen = format::date_and_time(last_seen, &settings.agent.timezone);
-        let is_of_agent = |job: &SharedJob| from.starts_with(&format!("{}:", job.agent));
-        let mut lost_jobs = SharedJobs::of(
-            &*operator.read()?,
-            &self.source,
-            server.peers(&this)?,
-            operator.running()?.started,
-        )?
-        .jobs;
-        lost_jobs.retain(|job| is_of_agent(job) && !job.unshared.is_empty());
-
-        // The agent is no longer awaited after the reassignment, so that wait must begin first.
-        let is_silent = clock::wall_ms() - agent.seen_at_ms.unwrap_or_default()
-            > clock::ms(SILENCE_MIN + longest);
-        let take_over = || {
-            let jobs = lost_jobs.clone();
-            operator.write(move |turn| {
-                jobs.iter()
-                    .try_for_each(|job| turn.await_refusals_of_peer(job))
-            })
-        };
-        if is_silent {
-            take_over()?;
-        }
 
         let (doubtful, held, free) = match server.reassign(from, &this, &last_seen, longest)? {
             Reassigned::Done {
@@ -107,10 +82,6 @@ impl Request for Reassign {
                 )));
             }
         };
-
-        if !is_silent {
-            take_over()?; // this clock is behind the database's
-        }
 
         let by = By::new(who, Did::Reassign, Some(from.clone()));
         let target = self.source.clone();
@@ -135,12 +106,6 @@ impl Request for Reassign {
             text += &format!(
                 " The database has failed over since that agent was last seen, so all queued messages ({held}) may have \
                  been sent, too. They are HELD on this agent. See `onceward queue --state held`, then `release` or `cancel`."
-            );
-        }
-        for SharedJob { name, .. } in &lost_jobs {
-            text += &format!(
-                " Only that agent had the refusals of its job {name}, so their messages wait until that job has run on this server. \
-                 If it is retired, run `onceward source remove --job {name}`."
             );
         }
         Ok(text)

@@ -7,8 +7,7 @@
 //! readers have left.
 //!
 //! This module is the thread that does so. In each round, it also copies the opt-outs that vendors
-//! have reported (`opt_outs.rs`), shares the jobs' refusals with other agents (`refusals.rs`),
-//! collects the refusals that commands have noted, and deletes what a
+//! have reported (`opt_outs.rs`), collects the refusals that commands have noted, and deletes what a
 //! restore has left once that is due (`leftovers.rs`).
 //!
 //! # Invariants
@@ -20,7 +19,6 @@
 mod files;
 pub(crate) mod leftovers;
 mod opt_outs;
-mod refusals;
 
 use std::time::{Duration, Instant};
 
@@ -105,7 +103,6 @@ impl Maintenance {
         }
 
         opt_outs::copy_reported(&self.files, &self.inbox, &self.dispatcher)?;
-        refusals::share(&self.files, &self.inbox, &self.dispatcher, stop)?;
         if self.next_collection <= clock::mono() {
             self.next_collection = clock::mono() + COLLECT_EVERY;
             // The relay reports an unusable outbox.

@@ -23,10 +23,9 @@ pub(super) fn copy_reported(
         return Ok(());
     }
 
-    store(
-        files,
-        &Vec::from_iter(batch.iter().map(ReportedOptOut::row)),
-    )?;
+    let rows = Vec::from_iter(batch.iter().map(ReportedOptOut::row));
+    insert(&OUTBOX.open(&files.outbox, Use::Own)?, &rows)
+        .map_err(|error| DbError::new(&files.outbox, error))?;
 
     // The dispatcher reports its own failure, and the next round repeats the copy.
     let _ = dispatcher.write(move |turn| turn.mark_opt_outs_copied(&batch));
@@ -34,11 +33,6 @@ pub(super) fn copy_reported(
 }
 
 /// Adds opt-outs durably.
-pub(super) fn store(files: &OwnFiles, batch: &[OptOutRow]) -> Result<(), DbError> {
-    insert(&OUTBOX.open(&files.outbox, Use::Own)?, batch)
-        .map_err(|error| DbError::new(&files.outbox, error))
-}
-
 fn insert(outbox: &Connection, batch: &[OptOutRow]) -> rusqlite::Result<()> {
     let tx = Transaction::new_unchecked(outbox, TransactionBehavior::Immediate)?;
     for opt_out in batch {

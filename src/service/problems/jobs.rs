@@ -1,5 +1,7 @@
 //! Problems of watched jobs.
 
+use std::collections::BTreeSet;
+
 use super::Survey;
 use crate::base::clock::{self, DAY_MS};
 use crate::base::text::format;
@@ -10,7 +12,7 @@ use crate::model::problem::ProblemKind::{
 };
 use crate::model::problem::Severity::Warning;
 use crate::store::inbox::inspection::stored_problems;
-use crate::store::inbox::jobs::{self, Job};
+use crate::store::inbox::jobs::{self, Job, shared};
 use crate::store::inbox::opt_outs::refusals::RefusingJob;
 
 /// The longest time that a timer gets after a start to make up for a missed run. A longer wait
@@ -18,8 +20,8 @@ use crate::store::inbox::opt_outs::refusals::RefusingJob;
 const CATCH_UP_MAX_MS: i64 = 3_600_000;
 
 /// What follows while a job does not succeed.
-fn consequence(job: &Job, refusing: &RefusingJob) -> &'static str {
-    if !refusing.awaited_scopes.is_empty() {
+fn consequence(job: &Job, is_awaited: bool) -> &'static str {
+    if is_awaited {
         "The messages in the scope of its refusals wait until it succeeds"
     } else if job.command == jobs::SUPPRESS {
         "Customers who have withdrawn their consent since then still get messages"
@@ -52,10 +54,13 @@ fn command_of_unit(kind: ProblemKind, name: &str) -> String {
 
 impl Survey<'_> {
     pub(super) fn jobs(&mut self) -> rusqlite::Result<()> {
+        let missing =
+            BTreeSet::from_iter(shared::missing(self.inbox)?.into_iter().map(|job| job.name));
         for job in jobs::all(self.inbox)? {
             let first = self.found.len();
             let refusing = RefusingJob::named(self.inbox, &job.name)?.unwrap_or_default();
-            self.last_run(&job, consequence(&job, &refusing))?;
+            let is_awaited = missing.contains(&job.name) || !refusing.awaited_scopes.is_empty();
+            self.last_run(&job, consequence(&job, is_awaited))?;
             self.refusals(&job.name, &refusing);
             self.damaged_output(&job);
             self.recent_events(&job);
@@ -66,7 +71,27 @@ impl Survey<'_> {
                 }
             }
         }
+
+        for name in &missing {
+            self.missing_job(name);
+        }
         Ok(())
+    }
+
+    /// Another server's job of opt-outs. A run that has failed here says more.
+    fn missing_job(&mut self, name: &str) {
+        if self
+            .found
+            .iter()
+            .any(|one| one.kind == JobFailed && one.subject == name)
+        {
+            return;
+        }
+
+        let headline = format!("Job {name:?} must run on this server too");
+        self.add(JobFailed, Warning, name, headline)
+            .because("another server has that job of opt-outs, and servers do not share refusals. The messages in its scope wait until it has run here, with the same class, channel and dest")
+            .advise(format!("Copy its file from that server, and start its timer. If the job is retired, run `onceward source remove --job {name}`"));
     }
 
     /// Whether the job is a SQL file, which the packaged units run.

@@ -211,9 +211,10 @@ fn a_new_refusal_stops_a_scheduled_message_and_one_that_is_claimed() {
     agent.stop();
     let gate = format!("worker-before-request:{}", world.path("go").display());
     let _agent = world.start_with(&[("WAIT_AT", &gate)]);
-    run(&world, &JOB);
 
     let claimed = coupon(&world, "now", 1);
+    waits_for_the_job(&world, &claimed);
+    run(&world, &JOB);
     let later = [
         "enqueue",
         "--key=later",

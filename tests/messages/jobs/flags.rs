@@ -387,8 +387,10 @@ fn a_run_names_once_whom_only_its_ordinary_opt_outs_block_and_its_command_lifts_
         "1 opt-out removed",
     );
 
-    world.ends(&coupon(&world, "coupon", 1), "SENT", 1);
+    let id = coupon(&world, "coupon", 1);
+    waits_for_the_job(&world, &id);
     run(&world, &JOB);
+    world.ends(&id, "SENT", 1);
     assert_eq!(
         (refused(&world).as_str(), problems(&world).as_str()),
         ("2", "")

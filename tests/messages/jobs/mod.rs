@@ -12,6 +12,7 @@ mod lists;
 mod members;
 mod output;
 mod restores;
+mod sign_ups;
 mod watching;
 mod zones;
 

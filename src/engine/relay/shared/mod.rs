@@ -144,7 +144,8 @@ impl Membership {
             .is_some_and(|permission| permission.until.is_some());
         let mut has_more = is_registered && reports::follow(link)? == Progress::More;
 
-        if jobs::publish_with_opt_outs(link, &mut self.published_jobs)? == Progress::More {
+        jobs::publish(link, &mut self.published_jobs)?;
+        if opt_outs::publish_page(link)? == Progress::More {
             link.waker.interrupt();
             has_more = true;
         }

@@ -11,8 +11,7 @@ use crate::model::recipient::{RecipientSearch, Region};
 use crate::policy::consent::OptOut;
 use crate::store::db::migrate::Migrations;
 use crate::store::inbox::actions::requests::{AnsweredCancel, Decision};
-use crate::store::inbox::jobs::Job;
-use crate::store::inbox::jobs::shared::Peers;
+use crate::store::inbox::jobs::shared::SharedJob;
 use crate::store::inbox::lists::batches::{Member, MemberQuery};
 use crate::store::inbox::opt_outs::OptOutRow;
 use crate::store::inbox::shared::pauses::PauseOrder;
@@ -180,17 +179,12 @@ impl SharedStore for Store {
         Ok(true)
     }
 
-    fn publish_jobs(
-        &mut self,
-        _: &str,
-        _: &[Job],
-        _: &[crate::policy::consent::OptOut],
-    ) -> Result<bool, DbError> {
+    fn publish_jobs(&mut self, _: &str, _: &[SharedJob]) -> Result<bool, DbError> {
         Ok(true)
     }
 
-    fn peers(&mut self, _: &str) -> Result<Option<Peers>, DbError> {
-        Ok(Some(Peers::default()))
+    fn jobs_of_others(&mut self, _: &str) -> Result<Vec<SharedJob>, DbError> {
+        Ok(Vec::new())
     }
 
     /// The removal of an opt-out, long ago.
@@ -290,6 +284,7 @@ impl SharedStore for Store {
         drift() -> Drift;
         migrate(&Drift) -> ();
         refuse_old_agents() -> ();
+        retire_job(&str, &str) -> ();
         check() -> Vec<&'static str>;
         setup_warnings() -> Vec<String>;
         require_all_rows() -> ();

@@ -1,14 +1,13 @@
 //! Which messages wait for a job's first successful run after the agent's start. While the agent
 //! was stopped, a booking may have been cancelled, or a customer may have withdrawn her consent.
 //!
-//! Only this module decides whether a job is awaited. It notes each job that it names, so a run
-//! needs no rule of its own to end the wait.
+//! Whatever makes a message wait notes the job that it names, here as in `refused.rs` and `unread.rs`. So
+//! a run needs no rule of its own to end the wait.
 
 use std::time::{Duration, Instant};
 
 use rusqlite::{Connection, Result, params};
 
-use super::shared::SharedJob;
 use super::{ENQUEUE, Job, SEND, SUPPRESS, lines, shared};
 use crate::base::clock;
 use crate::config::Settings;
@@ -32,16 +31,25 @@ pub(crate) fn reason(job: &str) -> String {
     ))
 }
 
-/// The reason to wait, if the message is in the scope of refusals that are forgotten, or that another
-/// agent has yet to share. That wait has no limit, because everybody who has ever refused would get the message.
+pub(super) fn is_in_scope(
+    inbox: &Connection,
+    settings: &Settings,
+    message: &Message,
+    scopes: Vec<OptOut>,
+) -> Result<bool> {
+    let scopes = opt_outs::follow_destinations(inbox, message, scopes)?;
+    Ok(consent::judge_at(settings, &scopes, message).is_some())
+}
+
+/// The reason to wait, if the message is in the scope of refusals that are forgotten, or that only another
+/// agent has read. That wait has no limit, because everybody who has ever refused would get the message.
 pub(crate) fn lacks_refusals(
     inbox: &Turn<'_>,
     settings: &Settings,
     message: &Message,
 ) -> Result<Option<String>> {
     let is_awaited = |job: &str, scopes| -> Result<bool> {
-        let scopes = opt_outs::follow_destinations(inbox, message, scopes)?;
-        let is_covered = consent::judge_at(settings, &scopes, message).is_some();
+        let is_covered = is_in_scope(inbox, settings, message, scopes)?;
         if is_covered {
             set_meta(inbox, Meta::JobAwaited.of(job), "")?;
         }
@@ -56,17 +64,10 @@ pub(crate) fn lacks_refusals(
         }
     }
 
-    for SharedJob {
-        name,
-        unshared,
-        agent,
-        ..
-    } in shared::of_peers(inbox)?
-    {
-        if is_awaited(&name, unshared)? {
+    for shared::SharedJob { name, scopes, .. } in shared::missing(inbox)? {
+        if is_awaited(&name, scopes)? {
             return Ok(Some(ReasonCode::JobWait.with(format_args!(
-                "it waits until another agent has shared the refusals of its job {name}. Start the agent {agent}, and see its status. \
-                 If it is lost, set up that job on this server"
+                "it waits until the job {name}, which another server has, has run on this server too"
             ))));
         }
     }
@@ -93,12 +94,7 @@ pub(crate) fn awaited(
         return Ok(None);
     }
 
-    let mut jobs = super::all(inbox)?;
-    if is_advertising {
-        jobs.extend(shared::all(inbox)?);
-    }
-
-    for job in jobs {
+    for job in super::all(inbox)? {
         let overdue = Duration::from_millis(job.overdue_ms.unsigned_abs());
         let end = since + overdue.min(WAIT_MAX);
         let counts_from = if job.command == SUPPRESS {
@@ -130,7 +126,7 @@ fn has_line(inbox: &Connection, job: &Job, message: &Message) -> Result<bool> {
     Ok(names.is_empty() || names.contains(&job.name))
 }
 
-fn has_row(inbox: &Connection, job: &Job, message: &Message) -> Result<bool> {
+pub(super) fn has_row(inbox: &Connection, job: &Job, message: &Message) -> Result<bool> {
     let batch = super::setup(inbox, &job.name)?.batch;
     let name = batch.as_ref().unwrap_or(&job.name);
     let prefix = format!("{}{name}:", list_keys::PREFIX);

@@ -7,6 +7,7 @@ pub(crate) mod lines;
 pub(crate) mod printed;
 pub(crate) mod refused;
 pub(crate) mod shared;
+pub(crate) mod unread;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
@@ -178,6 +179,12 @@ pub(crate) fn all(inbox: &Connection) -> Result<Vec<Job>> {
         .collect()
 }
 
+pub(crate) fn of_opt_outs(inbox: &Connection) -> Result<Vec<Job>> {
+    let mut jobs = all(inbox)?;
+    jobs.retain(|job| job.command == SUPPRESS);
+    Ok(jobs)
+}
+
 pub(crate) fn named(inbox: &Connection, name: &str) -> Result<Option<Job>> {
     Ok(all(inbox)?.into_iter().find(|job| job.name == name))
 }
@@ -311,14 +318,15 @@ impl Turn<'_> {
         .map(drop)
     }
 
-    /// Deletes a job's record. False if the job is unknown.
-    pub(crate) fn remove_job(&self, name: &str) -> Result<bool> {
+    /// Deletes a job's record.
+    pub(crate) fn remove_job(&self, name: &str) -> Result<()> {
         remove_meta(self, Meta::JobSetup.of(name))?;
         self.execute(
             "UPDATE refusing_job SET awaited_scopes = NULL WHERE name = ?1",
             [name],
         )?;
         self.end_wait_for_job(name)?;
-        Ok(self.execute("DELETE FROM job WHERE name = ?1", [name])? == 1)
+        self.execute("DELETE FROM job WHERE name = ?1", [name])
+            .map(drop)
     }
 }

@@ -74,7 +74,7 @@ impl Refused<'_> {
             )
         };
 
-        // It must match `markers::WAITS_FOR_FLAG`.
+        // It must match `markers::WAITS_FOR_YES`.
         let reason = ReasonCode::JobWait.with(format_args!(
             "the job {name} has read that this customer refuses, so it waits {what}. It goes only if her flag is yes then"
         ));

@@ -1,197 +1,146 @@
-//! The other agents of a shared outbox, and their jobs of opt-outs. Advertising waits for those as for
-//! this agent's own, also while that outbox cannot be reached.
+//! The jobs of opt-outs that the agents of a shared outbox tell each other of. Refusals are never
+//! shared, so each agent must run such a job itself.
+//!
+//! # Invariant
+//!
+//! **An agent sends in the scope of another agent's job only once it has run that job itself,** or a
+//! person has retired the job. What it has read is stored, so that also holds while the outbox cannot be
+//! reached.
 
-use std::time::Instant;
+use std::collections::BTreeSet;
 
-use rusqlite::{Connection, OptionalExtension, Result};
+use rusqlite::{Connection, Result};
 use serde::{Deserialize, Serialize};
 
-use super::first_run::WAIT_MAX;
-use super::{Job, SUPPRESS};
-use crate::base::clock;
 use crate::policy::consent::OptOut;
 use crate::store::inbox::meta_keys::{meta_json, set_meta_json};
-use crate::store::inbox::{Fact, Meta, Turn, agent_id, identity};
+use crate::store::inbox::opt_outs::refusals;
+use crate::store::inbox::{Meta, Turn};
 
-/// An agent whose last heartbeat is this old does not run.
-const SILENT_MS: i64 = 20_000;
-
-/// A job of opt-outs, as a shared outbox knows it.
-#[derive(Clone, PartialEq, Serialize, Deserialize)]
+/// One agent's job of opt-outs.
+#[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
 pub(crate) struct SharedJob {
     pub(crate) name: String,
-    pub(crate) overdue_ms: i64,
-    /// Its last success by the shared database's clock, or 0.
-    pub(crate) success_ms: i64,
-    /// The scopes in which only its own agent has its refusals, or must read them again.
-    #[serde(default)]
-    pub(crate) unshared: Vec<OptOut>,
-    /// The id of that agent.
-    #[serde(default)]
-    pub(crate) agent: String,
+    /// The messages that it can refuse. Without any, that is advertising.
+    #[serde(rename = "unshared")]
+    pub(crate) scopes: Vec<OptOut>,
+    pub(crate) has_refusals: bool,
+    /// Only for this agent's own job: whether a run has succeeded.
+    #[serde(skip)]
+    pub(crate) has_run: bool,
+    /// Only for another agent's job: the outbox's epoch in which it was last read.
+    pub(crate) epoch: String,
 }
 
-/// Another registration in a shared outbox.
-pub(crate) struct Peer {
-    /// Its agent's id, without the name of the source.
-    pub(crate) id: String,
-    /// Its last heartbeat, by the database's clock.
-    pub(crate) seen_ms: i64,
-    pub(crate) jobs: Vec<SharedJob>,
+impl SharedJob {
+    pub(crate) fn scopes_or_default(&self) -> Vec<OptOut> {
+        if self.scopes.is_empty() {
+            return vec![OptOut::advertising()];
+        }
+        self.scopes.clone()
+    }
 }
 
-/// One read of a shared outbox.
-#[derive(Default)]
-pub(crate) struct Peers {
-    pub(crate) all: Vec<Peer>,
-    /// By the database's clock.
-    pub(crate) now_ms: i64,
-    /// A position in the log of opt-outs, after all that their jobs have added.
-    pub(crate) last_opt_out: i64,
+/// This agent's jobs, including those that were removed and whose refusals still block messages.
+pub(crate) fn own(inbox: &Connection) -> Result<Vec<SharedJob>> {
+    let refused = refusals::scopes(inbox)?;
+    let awaited = refusals::awaited(inbox)?;
+    let mut names = BTreeSet::from_iter(super::of_opt_outs(inbox)?.into_iter().map(|job| job.name));
+    names.extend(refused.iter().filter_map(|scope| scope.job.clone()));
+
+    let mut jobs = Vec::new();
+    for name in names {
+        let own = refused.iter().filter(|one| one.job.as_ref() == Some(&name));
+        let mut scopes = Vec::from_iter(own.cloned());
+        let has_refusals = !scopes.is_empty();
+
+        let last_scope = super::setup(inbox, &name)?.scope;
+        if let Some(scope) = &last_scope {
+            scopes = vec![scope.clone()];
+        } else if let Some((_, lost)) = awaited.iter().find(|(job, _)| *job == name) {
+            scopes.extend_from_slice(lost);
+        }
+        jobs.push(SharedJob {
+            name,
+            scopes,
+            has_refusals,
+            has_run: last_scope.is_some(),
+            ..SharedJob::default()
+        });
+    }
+    Ok(jobs)
 }
 
 /// What this agent has last read in one shared outbox.
-#[derive(Clone, Default, Serialize, Deserialize)]
-pub(crate) struct SharedJobs {
-    pub(crate) jobs: Vec<SharedJob>,
-    #[serde(default)]
-    pub(crate) has_peers: bool,
-    /// The moment of that read: by the database's clock, and by this machine's uptime.
-    read_at_ms: i64,
-    boot_id: String,
-    uptime_ms: i64,
+#[derive(Default, Serialize, Deserialize)]
+struct Stored {
+    jobs: Vec<SharedJob>,
 }
 
-impl SharedJobs {
-    /// A registration outlasts its agent, and can be this one's own from before a restore. So:
-    ///
-    /// - The outbox counts as shared only if another agent has had a heartbeat since this one was adopted
-    ///   or got this source. `started` guards that against a wrong clock.
-    /// - A stopped agent's job is awaited until a job with its name has succeeded elsewhere.
-    ///
-    /// `None` is an outbox too old to tell an agent that joins what to wait for, so it counts as shared.
-    pub(crate) fn of(
-        inbox: &Connection,
-        source: &str,
-        peers: Option<Peers>,
-        started: Instant,
-    ) -> Result<Self> {
-        let mut read = Self {
-            has_peers: peers.is_none(),
-            boot_id: clock::boot_id().to_owned(),
-            uptime_ms: clock::uptime_ms(clock::mono()),
-            ..Self::default()
-        };
-        let Some(Peers { all, now_ms, .. }) = peers.filter(|peers| !peers.all.is_empty()) else {
-            return Ok(read);
-        };
-        read.read_at_ms = now_ms;
-
-        let running_ms = clock::ms(clock::mono().saturating_duration_since(started));
-        let since_ms = identity::known_since_ms(inbox, source).optional()?;
-        let age_ms = running_ms.max(since_ms.map_or(0, |ms| clock::wall_ms() - ms));
-
-        let mut successes = Vec::new();
-        for job in super::all(inbox)?
-            .into_iter()
-            .filter(|job| job.command == SUPPRESS)
-        {
-            let success_ms = job.last_success_ms().map(|_| now_ms - job.age_ms());
-            successes.push((agent_id(inbox)?, job.name, success_ms.unwrap_or(0)));
-        }
-        let of_peers = all.iter().flat_map(|peer| &peer.jobs);
-        successes.extend(of_peers.map(|job| (job.agent.clone(), job.name.clone(), job.success_ms)));
-
-        for Peer {
-            id,
-            seen_ms,
-            mut jobs,
-        } in all
-        {
-            let has_run = seen_ms > now_ms - age_ms;
-            if id == agent_id(inbox)? || !has_run && Fact::FormerAgent.is_true_of(inbox, &id)? {
-                continue;
-            }
-
-            read.has_peers |= has_run;
-            let is_replaced = |job: &SharedJob| {
-                let is_later = |(agent, name, success_ms): &(String, String, i64)| {
-                    *agent != id && *name == job.name && *success_ms > seen_ms
-                };
-                seen_ms < now_ms - SILENT_MS && successes.iter().any(is_later)
-            };
-            jobs.retain(|job| !is_replaced(job));
-            read.jobs.extend(jobs);
-        }
-        Ok(read)
-    }
-
-    pub(crate) fn stored(inbox: &Connection, source: &str) -> Result<Self> {
-        Ok(meta_json(inbox, Meta::SharedJobs.of(source))?.unwrap_or_default())
-    }
-
-    pub(crate) fn says_the_same(&self, other: &Self) -> bool {
-        self.jobs == other.jobs && self.has_peers == other.has_peers
-    }
+pub(crate) fn stored(inbox: &Connection, source: &str) -> Result<Vec<SharedJob>> {
+    let stored: Option<Stored> = meta_json(inbox, Meta::SharedJobs.of(source))?;
+    Ok(stored.unwrap_or_default().jobs)
 }
 
-fn of_each_outbox(inbox: &Connection) -> Result<Vec<SharedJobs>> {
-    let read = |row: &rusqlite::Row<'_>| {
-        Ok(serde_json::from_str(&row.get::<_, String>(0)?).unwrap_or_default())
-    };
-    inbox
-        .prepare_cached("SELECT value FROM source CROSS JOIN meta ON key = ?1 || name")?
-        .query_map([Meta::SharedJobs], read)?
-        .collect()
-}
+/// The other agents' jobs that this agent has yet to run, each with the scopes that wait for that.
+pub(crate) fn missing(inbox: &Connection) -> Result<Vec<SharedJob>> {
+    let mut select =
+        inbox.prepare_cached("SELECT value FROM source CROSS JOIN meta ON key = ?1 || name")?;
 
-/// Whether another agent shared an outbox with this one, when that was last read.
-pub(crate) fn has_peers(inbox: &Connection) -> Result<bool> {
-    Ok(of_each_outbox(inbox)?.iter().any(|read| read.has_peers))
-}
-
-pub(super) fn of_peers(inbox: &Connection) -> Result<Vec<SharedJob>> {
-    Ok(of_each_outbox(inbox)?
-        .into_iter()
-        .flat_map(|read| read.jobs)
-        .collect())
-}
-
-/// The other agents' jobs, with as much of a record as the wait for them needs.
-pub(super) fn all(inbox: &Connection) -> Result<Vec<Job>> {
     let mut found = Vec::new();
-    for read in of_each_outbox(inbox)? {
-        found.extend(read.jobs.into_iter().map(|job| Job {
-            name: job.name,
-            command: SUPPRESS.to_owned(),
-            overdue_ms: job.overdue_ms,
-            boot_id: read.boot_id.clone(),
-            uptime_ms: read.uptime_ms - (read.read_at_ms - job.success_ms),
-            ..Job::default()
-        }));
+    for json in select.query_map([Meta::SharedJobs], |row| row.get::<_, String>(0))? {
+        let stored: Stored = serde_json::from_str(&json?).unwrap_or_default();
+        for mut job in stored.jobs {
+            job.scopes = job.scopes_or_default();
+            if let Some(own) = last_scope(inbox, &job.name)? {
+                job.scopes.retain(|scope| !own.includes(scope));
+            }
+            if !job.scopes.is_empty() {
+                found.push(job);
+            }
+        }
     }
     Ok(found)
 }
 
-impl Turn<'_> {
-    /// Takes over the wait for the refusals that are lost with another agent.
-    pub(crate) fn await_refusals_of_peer(&self, lost: &SharedJob) -> Result<()> {
-        self.introduce_job(&lost.name, clock::ms(WAIT_MAX))?;
-        match super::named(self, &lost.name)? {
-            Some(job) => self.await_refusals(
-                job,
-                &lost.unshared,
-                "its refusals were lost with another agent",
-            ),
-            None => Ok(()),
-        }
+/// The scope in which this agent's job of opt-outs has last succeeded.
+fn last_scope(inbox: &Connection, name: &str) -> Result<Option<OptOut>> {
+    if super::named(inbox, name)?.is_none_or(|job| job.command != super::SUPPRESS) {
+        return Ok(None);
+    }
+    Ok(super::setup(inbox, name)?.scope)
+}
+
+/// What to store after reading these jobs in this epoch. A job that has gone was retired, unless the
+/// epoch has changed since it was last read: the database may then have lost it.
+pub(crate) fn merged(
+    stored: &[SharedJob],
+    mut read: Vec<SharedJob>,
+    epoch: &str,
+) -> Vec<SharedJob> {
+    for job in &mut read {
+        epoch.clone_into(&mut job.epoch);
     }
 
-    /// Call this only once this agent has the opt-outs of those jobs' runs.
-    pub(crate) fn store_shared_jobs(&self, source: &str, new: &SharedJobs) -> Result<()> {
-        for job in SharedJobs::stored(self, source)?.jobs {
+    let is_lost =
+        |old: &&SharedJob| old.epoch != epoch && read.iter().all(|new| new.name != old.name);
+    let lost = Vec::from_iter(stored.iter().filter(is_lost).cloned());
+    [read, lost].concat()
+}
+
+impl Turn<'_> {
+    /// Changes what is stored for this source, and lets the gates decide anew.
+    pub(crate) fn change_shared_jobs(
+        &self,
+        source: &str,
+        change: impl FnOnce(Vec<SharedJob>) -> Vec<SharedJob>,
+    ) -> Result<()> {
+        let old = stored(self, source)?;
+        for job in &old {
             self.end_wait_for_job(&job.name)?;
         }
-        set_meta_json(self, Meta::SharedJobs.of(source), new)
+        let jobs = change(old);
+        set_meta_json(self, Meta::SharedJobs.of(source), &Stored { jobs })
     }
 }

@@ -5,7 +5,7 @@
 //! **A job's refusals are its own.** They share no row with an opt-out or with another job, so
 //! whoever ends one of these ends no other.
 
-use std::sync::{Mutex, MutexGuard, PoisonError, TryLockError};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use rusqlite::{Connection, OptionalExtension, Result, Row, params};
 
@@ -17,15 +17,6 @@ static CHANGING: Mutex<()> = Mutex::new(());
 /// Held from a comparison with the stored refusals until its last write.
 pub(crate) fn exclude_others() -> MutexGuard<'static, ()> {
     CHANGING.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
-/// Like [`exclude_others`], but does not wait.
-pub(crate) fn try_exclude_others() -> Option<MutexGuard<'static, ()>> {
-    match CHANGING.try_lock() {
-        Ok(guard) => Some(guard),
-        Err(TryLockError::Poisoned(poisoned)) => Some(poisoned.into_inner()),
-        Err(TryLockError::WouldBlock) => None,
-    }
 }
 
 /// A row of `job_refusal`. Its `scope` names the job.
@@ -137,14 +128,6 @@ pub(crate) fn newest(inbox: &Connection, before: i64, limit: u32) -> Result<Vec<
             "SELECT * FROM job_refusal WHERE id < ?1 AND key = phone ORDER BY id DESC LIMIT ?2",
         )?
         .query_map([before, limit.into()], JobRefusal::read)?
-        .collect()
-}
-
-/// Up to `limit` rows of any job.
-pub(crate) fn oldest(inbox: &Connection, limit: u32) -> Result<Vec<JobRefusal>> {
-    inbox
-        .prepare_cached("SELECT * FROM job_refusal ORDER BY id LIMIT ?1")?
-        .query_map([limit], JobRefusal::read)?
         .collect()
 }
 

@@ -205,7 +205,7 @@ impl Turn<'_> {
         for id in &ids {
             let is_refused = self
                 .prepare_cached("SELECT 1 FROM inbox WHERE id = ?1 AND reason GLOB ?2")?
-                .exists(params![id, markers::WAITS_FOR_FLAG])?;
+                .exists(params![id, markers::WAITS_FOR_YES])?;
             let (status, reason) = if is_refused {
                 let detail = "this customer has refused, and no run of a job has read a yes before the deadline";
                 (Status::Skipped, ReasonCode::Consent.with(detail))

@@ -128,6 +128,7 @@ impl Server {
                     &[(from, Type::TEXT)],
                 )
                 .await?;
+            client.execute_typed(super::jobs::PASS_ON, &[(from, Type::TEXT), (to, Type::TEXT)]).await?;
             client.batch_execute("COMMIT").await?;
             Ok(Reassigned::Done { doubtful, held: held + claimed, free })
         })

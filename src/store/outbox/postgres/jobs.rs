@@ -1,115 +1,147 @@
 //! The agents' jobs of opt-outs. Each is a row of `onceward.pause_confirmation`, the one table of an
 //! agent's progress that every release can write, and whose other rows older agents ignore.
 //!
-//! The row's `agent` is the agent's id, a space and a [`Name`]. Its `revision` is the time of the
-//! job's last success. That is 0 while it has unshared refusals, so that an agent before 0.18.0 waits too.
+//! The row's `agent` is the agent's id, a space and a [`Name`]. An agent of 0.18.0 reads that too, and
+//! then sends nothing in the job's scope. It reads only the rows of registered agents, so `source reassign`
+//! passes a lost agent's rows on to another. A space after the opening brace marks those.
 
 use serde::{Deserialize, Serialize};
-use tokio_postgres::Row;
 use tokio_postgres::types::Type;
 
 use super::Server;
 use super::encoding::Lacking;
 use crate::policy::consent::OptOut;
 use crate::store::db::DbError;
-use crate::store::inbox::jobs::Job;
-use crate::store::inbox::jobs::shared::{Peer, Peers, SharedJob};
+use crate::store::inbox::jobs::shared::SharedJob;
 
 #[derive(Serialize, Deserialize)]
 struct Name {
     job: String,
+    /// Unused, but 0.18.0 would ignore a row without it.
     overdue_ms: i64,
-    /// As in [`SharedJob`].
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[serde(default)]
     unshared: Vec<OptOut>,
+    #[serde(default)]
+    has_refusals: bool,
 }
+
+/// Passes the rows of the agent `$1` on to the agent `$2`.
+pub(super) const PASS_ON: &str = "
+    WITH lost AS (DELETE FROM onceward.pause_confirmation WHERE starts_with(agent, $1 || ' {') RETURNING agent)
+    INSERT INTO onceward.pause_confirmation SELECT $2 || ' { ' || ltrim(substr(agent, length($1) + 3)), 0 FROM lost
+    ON CONFLICT DO NOTHING";
+
+/// An agent before 0.18.0 would send to those who refuse. Without its `run`, one that is running must
+/// register again, which the outbox then refuses.
+const REFUSE_OLD_AGENTS: &str = "
+    UPDATE onceward.schema_version SET oldest_agent = '0.18.0' WHERE onceward.release_order(oldest_agent) < '{0,18,0}';
+    UPDATE onceward.agent SET run = NULL WHERE run IS NOT NULL AND onceward.release_order(version) < '{0,18,0}'";
+
+const DELETE: &str = "DELETE FROM onceward.pause_confirmation WHERE agent = ANY ($1)";
 
 pub(super) fn publish_jobs(
     server: &mut Server,
     this: &str,
-    jobs: &[Job],
-    unshared: &[OptOut],
+    jobs: &[SharedJob],
 ) -> Result<bool, DbError> {
     if !server.has_table("pause_confirmation")? {
-        return Ok(false);
+        let others = "SELECT FROM onceward.agent WHERE id <> $1 AND seen_at IS NOT NULL";
+        if jobs.is_empty() || server.ask(others, &[(&this, Type::TEXT)])?.is_empty() {
+            return Ok(false);
+        }
+        return Err(server.error(
+            "it is too old to tell the other agents of a job of opt-outs, so they send to customers who refuse. Run `onceward migrate`",
+        ));
     }
 
-    let mut names = Vec::new();
-    let mut ages = Vec::new();
-    for job in jobs {
-        let own = unshared
-            .iter()
-            .filter(|scope| scope.job.as_ref() == Some(&job.name));
+    let names = Vec::from_iter(jobs.iter().map(|job| {
         let name = Name {
             job: job.name.clone(),
-            overdue_ms: job.overdue_ms,
-            unshared: own.cloned().collect(),
+            overdue_ms: 0,
+            unshared: job.scopes_or_default(),
+            has_refusals: job.has_refusals,
         };
-        ages.push(age_ms(job).filter(|_| name.unshared.is_empty()));
-        names.push(serde_json::json!(name).to_string());
+        serde_json::json!(name).to_string()
+    }));
+
+    // A job that has run here takes the place of a lost agent's.
+    let mut replaced = Vec::new();
+    for (key, lost) in rows(server, this)? {
+        let has_run = jobs.iter().any(|job| job.has_run && job.name == lost.name);
+        if has_run && key.starts_with(&format!("{this} {{")) {
+            replaced.push(key);
+        }
     }
 
-    let delete = "DELETE FROM onceward.pause_confirmation WHERE starts_with(agent, $1 || ' {')";
-    let insert = "INSERT INTO onceward.pause_confirmation
-                  SELECT $1 || ' ' || name, coalesce(onceward.now_ms() - age_ms, 0) FROM unnest($2, $3) AS job (name, age_ms)";
+    let delete_own =
+        r#"DELETE FROM onceward.pause_confirmation WHERE starts_with(agent, $1 || ' {"')"#;
+    let insert = "INSERT INTO onceward.pause_confirmation SELECT $1 || ' ' || name, 0 FROM unnest($2) AS name";
     server.transaction(async |client| {
+        if !jobs.is_empty() {
+            client.batch_execute(REFUSE_OLD_AGENTS).await?;
+        }
         let lacking = Lacking::among(client, names.iter().map(String::as_str)).await?;
         let names = Vec::from_iter(names.iter().map(|name| lacking.escape_in(name)));
 
-        client.execute_typed(delete, &[(&this, Type::TEXT)]).await?;
         client
-            .execute_typed(
-                insert,
-                &[
-                    (&this, Type::TEXT),
-                    (&names, Type::TEXT_ARRAY),
-                    (&ages, Type::INT8_ARRAY),
-                ],
-            )
+            .execute_typed(DELETE, &[(&replaced, Type::TEXT_ARRAY)])
+            .await?;
+        client
+            .execute_typed(delete_own, &[(&this, Type::TEXT)])
+            .await?;
+        client
+            .execute_typed(insert, &[(&this, Type::TEXT), (&names, Type::TEXT_ARRAY)])
             .await?;
         Ok(true)
     })
 }
 
-pub(super) fn peers(server: &mut Server, this: &str) -> Result<Option<Peers>, DbError> {
-    if !server.has_table("pause_confirmation")? {
-        return Ok(None);
-    }
-
-    let sql = "SELECT other.id, (extract(epoch FROM seen_at) * 1000)::bigint AS seen_ms,
-                      substr(agent, length(other.id) + 2) AS name, revision, onceward.now_ms() AS now_ms,
-                      (SELECT coalesce(max(id), 0) FROM onceward.suppress) AS last_opt_out
-                 FROM onceward.agent AS other LEFT JOIN onceward.pause_confirmation ON starts_with(agent, other.id || ' {')
-                WHERE other.id <> $1 AND seen_at IS NOT NULL ORDER BY other.id, agent";
-    let rows = server.query(sql, &[(&this, Type::TEXT)])?;
-
-    let job = |row: &Row, agent: &str| {
-        let name: Name = serde_json::from_str(row.get::<_, Option<&str>>("name")?).ok()?;
-        Some(SharedJob {
-            name: name.job,
-            overdue_ms: name.overdue_ms,
-            success_ms: row.get("revision"),
-            unshared: name.unshared,
-            agent: agent.to_owned(),
-        })
-    };
-
-    let mut peers = Peers::default();
-    for rows in rows.chunk_by(|a, b| a.get::<_, &str>("id") == b.get::<_, &str>("id")) {
-        let id: &str = rows[0].get("id");
-        let id = id.rsplit_once(':').map_or(id, |(agent, _)| agent);
-        peers.now_ms = rows[0].get("now_ms");
-        peers.last_opt_out = rows[0].get("last_opt_out");
-        peers.all.push(Peer {
-            id: id.to_owned(),
-            seen_ms: rows[0].get("seen_ms"),
-            jobs: rows.iter().filter_map(|row| job(row, id)).collect(),
-        });
-    }
-    Ok(Some(peers))
+pub(super) fn jobs_of_others(server: &mut Server, this: &str) -> Result<Vec<SharedJob>, DbError> {
+    Ok(rows(server, this)?
+        .into_iter()
+        .map(|(_, job)| job)
+        .collect())
 }
 
-/// The time since the job's last success. Across a reboot, a wrong clock could shorten it.
-fn age_ms(job: &Job) -> Option<i64> {
-    (job.last_success_ms().is_some() && job.is_from_this_boot()).then(|| job.age_ms())
+pub(super) fn retire_job(server: &mut Server, this: &str, name: &str) -> Result<(), DbError> {
+    let retired = rows(server, this)?
+        .into_iter()
+        .filter(|(_, job)| job.name == name);
+    let keys = Vec::from_iter(retired.map(|(key, _)| key));
+    server.transaction(async |client| {
+        client
+            .execute_typed(DELETE, &[(&keys, Type::TEXT_ARRAY)])
+            .await?;
+        Ok(())
+    })
+}
+
+/// The jobs of the other agents, living or lost, each with the key of its row.
+///
+/// A row without `has_refusals` is from before 0.19.0. If its agent is unregistered, the refusals are
+/// ordinary opt-outs, or the agent that has reassigned it has a row of its own for them.
+fn rows(server: &mut Server, this: &str) -> Result<Vec<(String, SharedJob)>, DbError> {
+    if !server.has_table("pause_confirmation")? {
+        return Ok(Vec::new());
+    }
+
+    let sql = r#"SELECT agent FROM onceward.pause_confirmation
+                  WHERE NOT starts_with(agent, $1 || ' {"') AND (strpos(agent, '"has_refusals":') > 0 OR EXISTS (
+                          SELECT FROM onceward.agent AS other WHERE seen_at IS NOT NULL AND starts_with(agent, other.id || ' {')))
+                  ORDER BY agent"#;
+    let read = |key: String| {
+        let name: Name = serde_json::from_str(&key[key.rfind(" {")?..]).ok()?;
+        let job = SharedJob {
+            name: name.job,
+            scopes: name.unshared,
+            has_refusals: name.has_refusals,
+            ..SharedJob::default()
+        };
+        Some((key, job))
+    };
+    let rows = server.query(sql, &[(&this, Type::TEXT)])?;
+    Ok(rows
+        .iter()
+        .filter_map(|row| read(row.get("agent")))
+        .collect())
 }

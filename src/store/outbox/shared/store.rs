@@ -14,8 +14,7 @@ use crate::policy::consent::OptOut;
 use crate::store::db::DbError;
 use crate::store::db::migrate::Migrations;
 use crate::store::inbox::actions::requests::{AnsweredCancel, Decision};
-use crate::store::inbox::jobs::Job;
-use crate::store::inbox::jobs::shared::Peers;
+use crate::store::inbox::jobs::shared::SharedJob;
 use crate::store::inbox::lists::batches::{Member, MemberQuery};
 use crate::store::inbox::opt_outs::OptOutRow;
 use crate::store::inbox::shared::pauses::PauseOrder;
@@ -148,16 +147,12 @@ pub(crate) trait SharedStore: Send {
     fn publish_opt_outs(&mut self, rows: &[OptOutRow]) -> Result<bool, DbError>;
     /// The next page of the opt-out log.
     fn opt_outs_after(&mut self, position: i64) -> Result<Vec<OptOutChange>, DbError>;
-    /// Replaces this agent's jobs of opt-outs, and the scopes of their `unshared` refusals. False if the
-    /// outbox needs a migration.
-    fn publish_jobs(
-        &mut self,
-        this: &str,
-        jobs: &[Job],
-        unshared: &[OptOut],
-    ) -> Result<bool, DbError>;
-    /// The other agents, with their jobs of opt-outs. `None` if the outbox needs a migration.
-    fn peers(&mut self, this: &str) -> Result<Option<Peers>, DbError>;
+    /// Replaces this agent's jobs of opt-outs. False if the outbox needs a migration.
+    fn publish_jobs(&mut self, this: &str, jobs: &[SharedJob]) -> Result<bool, DbError>;
+    /// The jobs of opt-outs of the other agents, also of lost ones.
+    fn jobs_of_others(&mut self, this: &str) -> Result<Vec<SharedJob>, DbError>;
+    /// Deletes those with this name.
+    fn retire_job(&mut self, this: &str, name: &str) -> Result<(), DbError>;
 
     fn agents(&mut self, this: &str) -> Result<Vec<SharingAgent>, DbError>;
     /// The number of the last status change that `this` agent has written back. `None` if the agent

@@ -8,16 +8,8 @@ use crate::store::db::{Lossy, dropped_sync};
 use crate::store::inbox::opt_outs as index;
 use crate::store::inbox::opt_outs::{Identity, OptOutRow};
 
-/// How the note of a job's opt-out begins. The job's name follows.
+/// How the note begins of an opt-out that a job has added before 0.19.0. The job's name follows.
 pub(crate) const JOB_NOTE: &str = "job:";
-
-/// Such as `job:withdrawals`, followed by a space and the job's own note.
-pub(crate) fn note_of_job(job: &str, note: Option<&str>) -> String {
-    match note {
-        Some(note) => format!("{JOB_NOTE}{job} {note}"),
-        None => format!("{JOB_NOTE}{job}"),
-    }
-}
 
 /// Inserts an opt-out. Returns false if it already exists.
 pub(crate) fn insert(outbox: &Connection, row: &OptOutRow) -> rusqlite::Result<bool> {
