@@ -49,8 +49,6 @@ pub(crate) const NOT_ADVERTISING: &str = "NOT_ADVERTISING";
 pub(crate) const LOSES_CONDITION: &str = "LOSES_CONDITION";
 /// Without an update, a row speaks against its waiting message.
 pub(crate) const CONTRADICTED: &str = "CONTRADICTED";
-/// The same in a shared outbox, where a list cannot be updated.
-pub(crate) const CONTRADICTED_SHARED: &str = "CONTRADICTED_SHARED";
 /// Dates are read month first, only because the region is US.
 pub(crate) const MONTH_FIRST: &str = "MONTH_FIRST";
 /// A column of zones has another zone than the agent's.

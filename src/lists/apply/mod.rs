@@ -25,8 +25,10 @@ use crate::lists::preview::definition::redefine;
 use crate::lists::stored::identity::{self, Batch};
 use crate::lists::stored::witness::Stage;
 use crate::model::message::Message;
+use crate::operations::sources::store::OwnOutbox;
 use crate::operations::{Operator, Refusal};
 use crate::store::inbox::{By, Did};
+use crate::store::outbox::sqlite::batches;
 
 /// Rows per transaction. Applications wait for its lock.
 const CHUNK: usize = 200;
@@ -48,6 +50,10 @@ pub(super) fn queue(
     batch: &Batch,
     who: &str,
 ) -> Result<u32, ListError> {
+    if batch.is_new && plan.report.has_work() {
+        batch.owners.take(operator)?;
+    }
+
     report_unseen(plan, operator, who)?;
     if !plan.report.has_work() {
         return Ok(0);
@@ -82,7 +88,7 @@ pub(super) fn queue(
         store_statuses(plan, operator)?;
         store_left_out(plan, operator)?;
         stop_corrected_numbers(plan, operator, who)?;
-        let inserted = insert(operator, plan, &definition.source)?;
+        let inserted = insert(operator, plan)?;
 
         // A second revision, because a backup that was made meanwhile has only some of the keys.
         let finished = Stage::Finished(batch.members.len() + plan.additions.len());
@@ -103,8 +109,8 @@ pub(super) fn queue(
     })
 }
 
-fn insert(operator: &Operator, plan: &Plan<'_>, source: &str) -> Result<u32, ListError> {
-    let mut store = operator.batch_source(source);
+fn insert(operator: &Operator, plan: &Plan<'_>) -> Result<u32, ListError> {
+    let mut outbox = OwnOutbox::open(operator)?;
     let mut inserted = 0;
     for chunk in plan.additions.chunks(CHUNK) {
         if operator.is_shutting_down() {
@@ -132,7 +138,7 @@ fn insert(operator: &Operator, plan: &Plan<'_>, source: &str) -> Result<u32, Lis
         }));
 
         let started = Instant::now();
-        inserted += store.insert_into_batch(&messages)?;
+        inserted += outbox.run(|outbox| batches::insert(outbox, &messages))?;
         let _ = kill::point("list-after-chunk");
 
         // SQLite has no queue of writers, so the lock must be free for most of their retries.

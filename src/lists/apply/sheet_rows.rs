@@ -9,7 +9,7 @@ use crate::lists::stored::statuses::digest;
 use crate::model::mark::Identity;
 use crate::operations::{Operator, Refusal};
 use crate::store::inbox::Turn;
-use crate::store::inbox::lists::sheet_rows::SheetRow;
+use crate::store::inbox::lists::sheet_rows::{FirstHolds, SheetRow};
 
 const ROWS_PER_TURN: usize = 1_000;
 
@@ -43,11 +43,15 @@ pub(crate) fn store_sheet_rows(plan: &Plan<'_>, operator: &Operator) -> Result<(
             note.row.appointment = row
                 .appointment
                 .map(|appointment| appointment.at.to_string());
-            (note, plan.pairing.to_hold.contains(&row.row))
+            let holds = FirstHolds {
+                follows_stop: plan.pairing.to_hold.contains(&row.row),
+                may_be_sent: plan.was_due_before_move(row),
+            };
+            (note, holds)
         });
-    write_each(operator, new, |turn, (note, is_held)| {
+    write_each(operator, new, |turn, (note, holds)| {
         note.store(turn)?;
-        turn.set_starts_held(&note.key, *is_held)
+        turn.set_first_holds(&note.key, *holds)
     })
 }
 

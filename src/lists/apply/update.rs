@@ -27,13 +27,12 @@ use crate::model::content::Rendered;
 use crate::model::mark::Identity;
 use crate::model::message::Message;
 use crate::operations::sources::store::OwnOutbox;
-use crate::operations::{self, Action, Operator, Refusal, Request};
+use crate::operations::{Operator, Refusal};
 use crate::store::inbox::identity::missing::MissingPeriod;
 use crate::store::inbox::lists::sheet_rows::{SheetRow, number_of};
 use crate::store::inbox::lists::update::RowHold;
 use crate::store::inbox::record::removal::Removal;
 use crate::store::inbox::{By, Did, Turn};
-use crate::store::outbox::OWN;
 use crate::store::outbox::sqlite::batches;
 
 const ROWS_PER_TURN: usize = 100;
@@ -145,19 +144,6 @@ pub(crate) fn hold_contradicted(
     let related = Vec::from_iter(related);
     if own.is_empty() && related.is_empty() {
         return Ok(());
-    }
-
-    // No update can lift a hold in a shared outbox, so it is an operator's.
-    let source = &plan.calendar.batch.source;
-    if source != OWN {
-        let hold = operations::Change {
-            action: Action::Hold,
-            messages: own,
-            source: Some(source.clone()),
-            note: Some(RowHold::Contradicted.detail().to_owned()),
-            ..operations::Change::default()
-        };
-        return hold.answer(operator, who).map(drop);
     }
 
     let mut writer = Writer {

@@ -81,7 +81,6 @@ pub(crate) fn explain(remark: &Remark) -> String {
         remark_code::NEEDS_TIME => " (--at 10:00)",
         remark_code::NOT_ADVERTISING => " with --advertising",
         remark_code::CONTRADICTED => " with --update",
-        remark_code::CONTRADICTED_SHARED => " with `onceward cancel --batch NAME --to NUMBER`",
         remark_code::WRONG_DAY => " (--expires none)",
         remark_code::EXPIRES_UNSENT => ". To send without a deadline, add --expires none",
         "STATUS_CHANGED" => ". To cancel one, delete its row and update",

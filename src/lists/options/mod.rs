@@ -16,6 +16,7 @@ use serde::{Deserialize, Serialize};
 use self::key::BatchName;
 use self::schedule::{NO_DEADLINE, SENDING_DAY};
 use crate::base::text::time;
+use crate::model::mark;
 use crate::spreadsheet::list::mailing::{Choices, Mailing};
 use crate::spreadsheet::table::exact::Format;
 use crate::store::inbox::record::list_keys::PREFIX;
@@ -134,6 +135,12 @@ pub(crate) struct ListOptions {
 }
 
 impl ListOptions {
+    /// Whether a batch has the same text or template, before it is filled in.
+    pub(crate) fn has_text_of(&self, batch: &Definition) -> bool {
+        let text = |text: &Option<String>| text.as_deref().map(mark::fold_name);
+        batch.template == self.template && text(&batch.written.text) == text(&self.text)
+    }
+
     /// The options with which the page offers to upload a batch again. A local batch with a time
     /// for each row usually changes, so it is offered as an update.
     pub(super) fn of_batch(batch: Definition) -> Self {

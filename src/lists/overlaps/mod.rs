@@ -38,7 +38,7 @@ use crate::lists::plan::appointments::Place;
 use crate::lists::plan::{Checked, Plan};
 use crate::lists::row::person::Person;
 use crate::lists::stored::calendar::Calendar;
-use crate::lists::stored::identity;
+use crate::lists::stored::identity::{self, Batch};
 use crate::lists::stored::members::{self, Known, Marks, Members};
 use crate::lists::stored::repeats::Repeats;
 use crate::model::content::Number;
@@ -105,7 +105,7 @@ impl Other<'_> {
     }
 
     fn has_text_of(&self, plan: &Plan<'_>) -> bool {
-        has_text_of(self.calendar.batch, plan)
+        plan.options.has_text_of(self.calendar.batch)
     }
 
     fn is_advertisement(&self, known: &Known) -> bool {
@@ -126,27 +126,21 @@ impl Other<'_> {
     }
 }
 
-/// Whether both batches have the same text or template, before it is filled in.
-fn has_text_of(batch: &Definition, plan: &Plan<'_>) -> bool {
-    let text = |text: &Option<String>| text.as_deref().map(mark::fold_name);
-    batch.template == plan.options.template && text(&batch.written.text) == text(&plan.options.text)
-}
-
-/// Refuses a new list whose text another server may send on the same day, from a list of its own.
-fn refuse_text_of_other_server(plan: &Plan<'_>, operator: &Operator) -> Result<(), ListError> {
-    if plan.calendar.batch.revision > 0 || plan.to_send().next().is_none() {
+/// Refuses a new list whose text another server may send on the same day. That server has started its
+/// list before this one became the owner.
+fn refuse_text_of_other_server(plan: &Plan<'_>, batch: &Batch) -> Result<(), ListError> {
+    if !batch.is_new || plan.to_send().next().is_none() {
         return Ok(());
     }
 
-    for batch in identity::of_other_servers(operator)? {
-        let last_ms = batch.last_time_ms.unwrap_or(0).max(batch.created_at_ms);
-        if has_text_of(&batch, plan) && last_ms > plan.now_ms - DAY_MS {
-            let Definition { name, host, .. } = batch;
+    for other in &batch.of_other_servers {
+        if plan.options.has_text_of(other) && other.last_due_ms() > plan.now_ms - DAY_MS {
+            let Definition { name, host, .. } = other;
             return Err(ListError::Conflict(remark!(
                 "OTHER_SERVER",
-                "the list {name} on the server {host} has this text, and only that server knows who gets it. Upload the file there. \
-                 If that server is lost, remove the customers who are in the vendor's history, and reword the text",
-                "{host} 서버의 발송({name})과 내용이 같은데, 누가 받는지는 그 서버에서만 알 수 있습니다. 그 서버에서 파일을 올려 주세요"
+                "the list {name} on the server {host} has this text, and only that server knows who gets it. Upload the file there, under \
+                 that name. If that server is lost or removed, first unregister it with `onceward source reassign`",
+                "{host} 서버의 발송({name})과 내용이 같은데, 누가 받는지는 그 서버에서만 알 수 있습니다. 그 서버에서 그 이름으로 파일을 올려 주세요"
             )));
         }
     }
@@ -192,6 +186,7 @@ fn names_matching(name: Option<u64>) -> RangeInclusive<Option<u64>> {
 
 pub(super) fn compare_with_other_batches(
     plan: &mut Plan<'_>,
+    batch: &Batch,
     operator: &Operator,
 ) -> Result<(), ListError> {
     let claims = load_claims(operator, &plan.composer.blank.dedup_key, plan.members)?;
@@ -208,7 +203,7 @@ pub(super) fn compare_with_other_batches(
         return Ok(());
     }
 
-    refuse_text_of_other_server(plan, operator)?;
+    refuse_text_of_other_server(plan, batch)?;
     let batches = identity::latest_definitions(operator)?;
     if !needs_messages {
         return Ok(count_uncovered(plan, operator, &batches)?);

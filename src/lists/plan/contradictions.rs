@@ -15,10 +15,8 @@ use crate::base::text::remark::{Remark, remark};
 use crate::lists::options::key::RowKey;
 use crate::lists::row::remark::RowRemark;
 use crate::lists::stored::members::Known;
-use crate::model::lifecycle::Status;
 use crate::model::remark_code;
 use crate::spreadsheet::table::Row;
-use crate::store::outbox::OWN;
 
 #[derive(Default)]
 pub(crate) struct Contradictions {
@@ -117,7 +115,7 @@ impl Plan<'_> {
             self.in_file.remove(&new.key);
         }
         for (number, keys) in &renumbered {
-            self.reject_and_hold(&self.row(*number), keys, other_number(self.is_shared()));
+            self.reject_and_hold(&self.row(*number), keys, other_number());
         }
 
         for number in without_number {
@@ -125,23 +123,13 @@ impl Plan<'_> {
         }
     }
 
-    pub(super) fn is_shared(&self) -> bool {
-        self.calendar.batch.source != OWN
-    }
-
     pub(super) fn reject_contradiction(&mut self, row: &Row<'_>, keys: &[RowKey]) {
-        self.reject_and_hold(row, keys, other_row(self.is_shared()));
+        self.reject_and_hold(row, keys, other_row());
     }
 
     fn plan_hold(&mut self, keys: &[RowKey]) {
-        let is_shared = self.is_shared();
         for key in keys {
-            let known = &self.members[key];
-            let needs_hold = if is_shared {
-                known.status == Some(Status::Pending)
-            } else {
-                !known.is_held_for_its_row()
-            };
+            let needs_hold = !self.members[key].is_held_for_its_row();
             if needs_hold && self.contradictions.to_hold.insert(*key) {
                 self.report.contradicted += 1;
             }
@@ -160,34 +148,18 @@ impl Plan<'_> {
     }
 }
 
-fn other_row(is_shared: bool) -> Remark {
-    if is_shared {
-        remark!(
-            remark_code::CONTRADICTED_SHARED,
-            "the row has changed or no longer applies, but its earlier message still waits. A list in a shared outbox cannot be updated, so cancel that message",
-            "내용이 바뀌었거나 더는 보내지 않을 행인데, 전에 등록한 메시지가 아직 대기 중입니다. 여러 서버가 함께 보내는 명단은 고쳐 올릴 수 없으니 그 메시지를 취소해 주세요"
-        )
-    } else {
-        remark!(
-            remark_code::CONTRADICTED,
-            "the row has changed or no longer applies, but its earlier message still waits. Upload the whole sheet as an update",
-            "내용이 바뀌었거나 더는 보내지 않을 행인데, 전에 등록한 메시지가 아직 대기 중입니다. ‘바뀐 내용 반영’을 선택하고 명단 전체를 올려 주세요"
-        )
-    }
+fn other_row() -> Remark {
+    remark!(
+        remark_code::CONTRADICTED,
+        "the row has changed or no longer applies, but its earlier message still waits. Upload the whole sheet as an update",
+        "내용이 바뀌었거나 더는 보내지 않을 행인데, 전에 등록한 메시지가 아직 대기 중입니다. ‘바뀐 내용 반영’을 선택하고 명단 전체를 올려 주세요"
+    )
 }
 
-fn other_number(is_shared: bool) -> Remark {
-    if is_shared {
-        remark!(
-            remark_code::CONTRADICTED_SHARED,
-            "this booking has a waiting message to another number. For a second recipient, use another list name. For a corrected number, cancel that message",
-            "같은 예약의 메시지가 다른 번호로 대기 중입니다. 받는 사람이 더 있다면 다른 이름으로 보내 주세요. 번호를 고친 것이라면 그 메시지를 취소해 주세요"
-        )
-    } else {
-        remark!(
-            remark_code::CONTRADICTED,
-            "this booking has a waiting message to another number. For a second recipient, use another list name. For a corrected number, upload the whole sheet as an update",
-            "같은 예약의 메시지가 다른 번호로 대기 중입니다. 받는 사람이 더 있다면 다른 이름으로 보내 주세요. 번호를 고친 것이라면 ‘바뀐 내용 반영’을 선택하고 명단 전체를 올려 주세요"
-        )
-    }
+fn other_number() -> Remark {
+    remark!(
+        remark_code::CONTRADICTED,
+        "this booking has a waiting message to another number. For a second recipient, use another list name. For a corrected number, upload the whole sheet as an update",
+        "같은 예약의 메시지가 다른 번호로 대기 중입니다. 받는 사람이 더 있다면 다른 이름으로 보내 주세요. 번호를 고친 것이라면 ‘바뀐 내용 반영’을 선택하고 명단 전체를 올려 주세요"
+    )
 }

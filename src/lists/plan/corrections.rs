@@ -77,24 +77,13 @@ impl Plan<'_> {
                 && !self.calendar.is_over(known)
         });
         let rows = self.renumbered_rows(&stopped);
-
-        if self.is_shared() {
-            self.additions.retain(|new| !rows.contains_key(&new.row));
-            for row in rows.into_keys() {
-                self.leave_out_instead_of_holding(row);
-            }
-        } else {
-            self.pairing.to_hold.extend(rows.into_keys());
-        }
+        self.pairing.to_hold.extend(rows.into_keys());
     }
 
     /// The messages that did not arrive, and whose customers are among the new rows.
     pub(crate) fn corrected_numbers(&self, inbox: &Connection) -> rusqlite::Result<Vec<RowKey>> {
         let is_open = |known: &Known| has_failed(known) && known.has_row;
-        if self.update.is_some()
-            || self.is_shared()
-            || !self.missing().any(|(_, known)| is_open(known))
-        {
+        if self.update.is_some() || !self.missing().any(|(_, known)| is_open(known)) {
             return Ok(Vec::new());
         }
 

@@ -36,6 +36,7 @@ mod night;
 pub(super) mod reading;
 mod regions;
 mod rows;
+mod succession;
 mod summary;
 mod unreadable;
 pub(super) mod update;
@@ -74,6 +75,7 @@ use crate::operations::opt_outs::verdict;
 use crate::policy::Policy;
 use crate::spreadsheet::table::Row;
 use crate::store::inbox::queue::limits::RecentTexts;
+use crate::store::outbox::list_owner::GivenUp;
 
 const ROWS_MAX: usize = 200_000;
 /// Rows per lookup in the opt-outs.
@@ -116,6 +118,8 @@ pub(super) struct Plan<'a> {
     pub(super) is_on_hold: bool,
     /// See [`Batch::restored_at_ms`].
     pub(super) restored_at_ms: Option<i64>,
+    /// The lists with this name or text that were given up with their server.
+    predecessors: Vec<&'a GivenUp>,
     pub(super) settings: &'a Settings,
     /// The response, which every step adds to.
     pub(super) report: ListReport,
@@ -186,6 +190,10 @@ impl<'a> Plan<'a> {
         } else {
             None
         };
+        let mut predecessors = Vec::from_iter(batch.owners.given_up());
+        predecessors
+            .retain(|old| old.list.name == batch.definition.name || options.has_text_of(&old.list));
+
         let mut plan = Self {
             composer,
             members: &batch.members,
@@ -193,6 +201,7 @@ impl<'a> Plan<'a> {
             may_lack_rows: batch.may_lack_rows,
             is_on_hold: batch.is_on_hold,
             restored_at_ms: batch.restored_at_ms,
+            predecessors,
             pairing: Pairing::default(),
             read_ahead: BTreeMap::new(),
             unreadable: Unreadable::default(),
@@ -259,20 +268,7 @@ impl<'a> Plan<'a> {
         plan.leave_out_rekeyed_rows();
         plan.reject_changed_numbers();
         plan.hold_renumbered_stops();
-        plan.check_shared_hold()?;
         Ok(plan)
-    }
-
-    /// Refuses new rows of a held list in a shared outbox. Another server would not hold them.
-    fn check_shared_hold(&self) -> Result<(), ListError> {
-        if self.is_on_hold && self.is_shared() && self.to_send().next().is_some() {
-            return Err(ListError::Conflict(remark!(
-                "LIST_HOLD",
-                "the list is on hold, and other servers would send its new rows. Release the list first, and then upload the file again",
-                "명단 전체가 확인 대기 중인데, 새 행은 다른 서버가 보낼 수 있어 등록하지 않았습니다. 먼저 ‘이어서 보내기’를 누른 뒤 다시 올려 주세요"
-            )));
-        }
-        Ok(())
     }
 
     /// Step 7, after which no decision changes.
@@ -442,6 +438,7 @@ impl<'a> Plan<'a> {
     pub(super) fn is_held_afterwards(&self, row: &Checked) -> bool {
         let known = self.members.get(&row.key);
         self.pairing.to_hold.contains(&row.row)
+            || self.was_due_before_move(row)
             || self.is_on_hold
                 && known.is_none_or(|known| {
                     known.status != Some(Status::Pending) || self.is_outdated(row, known)

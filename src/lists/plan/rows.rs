@@ -174,9 +174,6 @@ impl Plan<'_> {
             None if self.is_too_late(&checked) && !self.may_have_lost_reminder(&checked) => {
                 self.count_too_late(&checked)
             }
-            None if self.pairing.to_hold.contains(&row.number) && self.is_shared() => {
-                self.leave_out_instead_of_holding(row.number)
-            }
             None => return Some((checked, outgoing)),
             Some(known) if self.update.is_some() => {
                 if self.follow(checked, known) {
@@ -211,16 +208,6 @@ impl Plan<'_> {
             }
         }
         None
-    }
-
-    /// In a shared outbox, another server may claim a new row, and would not hold it.
-    pub(super) fn leave_out_instead_of_holding(&mut self, row: u32) {
-        let remark = remark!(
-            "CHANGED",
-            "an earlier reminder to this customer may have been held or cancelled",
-            "전에 알림을 보류했거나 취소한 고객일 수 있어 보내지 않습니다"
-        );
-        self.count_changed(row, remark);
     }
 
     /// Whether the row's message waits with another text or time, or without the marks of

@@ -52,6 +52,7 @@ pub(crate) fn warnings(
     // About the messages that it queues or changes.
     if plan.report.new > 0 || plan.to_change().next().is_some() {
         all.extend(holds(plan));
+        all.extend(plan.warning_of_move());
         all.extend(corrected_numbers(plan, inbox)?);
         all.extend(limit_warnings(plan, excess));
         all.extend(unread_time(plan));

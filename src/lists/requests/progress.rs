@@ -17,6 +17,7 @@ use crate::lists::stored::statuses::SeenValues;
 use crate::model::lifecycle::Status;
 use crate::model::remark_code;
 use crate::model::reports::Delivery;
+use crate::operations::sources::lists::unknown_list;
 use crate::operations::text::words;
 use crate::operations::{Operator, Refusal, Request};
 use crate::store::inbox::lists::left_out::{self, LeftOutRow};
@@ -169,14 +170,7 @@ impl ShowBatch {
     }
 
     fn definition(&self, operator: &Operator) -> Result<Definition, Refusal> {
-        let unknown = || {
-            Refusal::not_found(format!(
-                "unknown list {:?}. See `onceward batch`",
-                self.name
-            ))
-        };
-
-        let name = BatchName::parse(&self.name).map_err(|_| unknown())?;
+        let name = BatchName::parse(&self.name).map_err(|_| unknown_list(&self.name))?;
         let named = |all: Vec<Definition>| {
             all.into_iter()
                 .filter(|batch| batch.name == name.as_str())
@@ -190,7 +184,11 @@ impl ShowBatch {
                 .filter(|batch| batch.source != OWN)
                 .or(local),
         };
-        found.ok_or_else(unknown)
+        if found.is_none() {
+            // This error names the server that has the list.
+            operator.require_list(name.as_str())?;
+        }
+        found.ok_or_else(|| unknown_list(&self.name))
     }
 }
 

@@ -160,7 +160,7 @@ impl ListOptions {
         };
         let mut plan = Plan::new(operator, &composer, &batch, options, update)?;
         if !options.is_trial {
-            compare_with_other_batches(&mut plan, operator)?;
+            compare_with_other_batches(&mut plan, &batch, operator)?;
         }
         plan.finish();
         check_age(operator, &plan)?;

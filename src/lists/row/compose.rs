@@ -36,7 +36,6 @@ use crate::spreadsheet::table::{Cell, Row};
 use crate::store::inbox::lists::sheet_rows::SheetRow;
 use crate::store::inbox::record::list_keys::PRIORITY;
 use crate::store::inbox::rules::names::Names;
-use crate::store::outbox::OWN;
 use crate::store::outbox::batches::Definition;
 
 pub(crate) const DEFAULT_KIND: &str = "LIST";
@@ -68,8 +67,6 @@ pub(crate) struct Composer<'a> {
     region: Region,
     /// The region when the batch was started, under which its earlier keys were derived.
     first_region: Region,
-    /// The batch is stored in a shared outbox.
-    is_shared: bool,
 }
 
 impl<'a> Composer<'a> {
@@ -158,7 +155,6 @@ impl<'a> Composer<'a> {
             used,
             secret: batch.digest_key(),
             region: settings.agent.region,
-            is_shared: batch.source != OWN,
             first_region: batch.region.parse().unwrap_or_default(),
             mailing,
             template,
@@ -293,20 +289,15 @@ impl<'a> Composer<'a> {
     /// The candidate key number `choice` for a row's reminder. With key columns, choice 0 derives
     /// from the key cells. All other choices derive from the appointment.
     ///
-    /// In `outbox.db`, a key from key cells also includes the time. Otherwise a visit whose record
-    /// a restore has lost would share its key and id with the customer's next one. A shared outbox
-    /// has random ids, and its other servers may run release 0.3.0, which knows only the cells.
+    /// A key from key cells also includes the time. Otherwise a visit whose record a restore has lost
+    /// would share its key and id with the customer's next one.
     pub(crate) fn appointment_key(&self, row: &Row<'_>, at: DateTime, choice: u32) -> RowKey {
         let number = self.number(row).expect("the row was checked before");
 
         match choice.checked_sub(u32::from(!self.key_columns.is_empty())) {
             None => {
                 let key = RowKey::new(&self.secret, number.e164(), &self.key_cells(row));
-                if self.is_shared {
-                    key
-                } else {
-                    key.at_time(&self.secret, at)
-                }
+                key.at_time(&self.secret, at)
             }
             Some(choice) => RowKey::of_appointment(&self.secret, number.e164(), at, choice),
         }

@@ -13,11 +13,14 @@
 //! - **While a period is missing, new, moved and returning rows are held in doubt,** because a lost
 //!   upload may have sent them. `Batch::open` detects this (`may_lack_rows`), and the inbox places
 //!   the holds.
+//! - **Every new batch is in the `outbox.db` of one agent** (`owner.rs`). A batch that an earlier release
+//!   has put in a shared outbox finishes, and takes no upload.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::erased_conditions;
 use super::members::{self, Marks, Members};
+use super::owner::Owners;
 use super::witness::{Stage, Witness};
 use crate::base::clock;
 use crate::base::text::remark::{Remark, remark};
@@ -26,9 +29,9 @@ use crate::lists::options::error::ListError;
 use crate::lists::options::key::BatchName;
 use crate::model::fingerprint;
 use crate::operations::{Operator, Refusal};
+use crate::store::inbox;
 use crate::store::inbox::identity::missing::MissingPeriod;
 use crate::store::inbox::rules::holds::whole_list::ListHold;
-use crate::store::inbox::{self, Fact};
 use crate::store::outbox::OWN;
 use crate::store::outbox::batches::{Definition, Written};
 
@@ -44,6 +47,9 @@ pub(crate) struct Batch {
     /// If this server's data was ever restored or moved: until when messages may have gone without
     /// a record.
     pub(crate) restored_at_ms: Option<i64>,
+    pub(crate) owners: Owners,
+    /// The lists that other servers keep in their own `outbox.db`, whose rows this one cannot read.
+    pub(crate) of_other_servers: Vec<Definition>,
 }
 
 impl Batch {
@@ -52,27 +58,47 @@ impl Batch {
         let name = BatchName::parse(&options.batch)?;
         require_complete_sources(operator)?;
 
+        let owners = Owners::read(operator)?;
         let mut local = local_definitions(operator)?;
-        let shared = shared_definitions(operator)?;
-        // A restore has lost these lists of this server. Their missing witnesses hold the rows.
+        let mut shared = shared_definitions(operator)?;
+        shared.retain(|batch| !owners.have_given_up(batch));
+
+        let mut of_other_servers = Vec::new();
         for batch in shared.iter().filter(|batch| batch.source == OWN) {
-            if !local.iter().any(|own| own.name == batch.name)
-                && is_from_this_server(operator, batch)?
-            {
+            if local.iter().any(|own| own.secret == batch.secret) {
+                continue;
+            }
+            if !owners.is_own(&*operator.read()?, batch)? {
+                of_other_servers.push(batch.clone());
+            } else if !local.iter().any(|own| own.name == batch.name) {
+                // A restore has lost this list. Its missing witness holds the rows.
                 local.push(batch.clone());
             }
         }
-        let stored = choose(&name, local, shared).map_err(ListError::Conflict)?;
+
+        local.retain(|batch| batch.name == name.as_str());
+        shared.retain(|batch| batch.name == name.as_str());
+        let stored = local.into_iter().max_by_key(|batch| batch.revision);
+        if let Some(stored) = &stored {
+            owners.allow(&*operator.read()?, stored)?;
+        }
+        check_name(stored.as_ref(), &shared).map_err(ListError::Conflict)?;
+
         let is_new = stored.is_none();
+        if is_new {
+            owners.allow_new(&*operator.read()?)?;
+        }
         let mut definition = match stored {
             Some(stored) => stored,
             None => new_definition(operator, &name, options)?,
         };
         erased_conditions::replace_erased(&mut definition.written, &options.conditions);
 
-        check_usable(operator, &definition).map_err(ListError::Conflict)?;
+        if is_too_old(operator, &definition) && definition.written.before.is_none() {
+            return Err(ListError::Conflict(too_old()));
+        }
         if options.update {
-            check_updatable(operator, &definition)?;
+            check_updatable(operator)?;
         }
 
         let (members, marks) = members::load_with_rows(operator, &definition)?;
@@ -86,6 +112,8 @@ impl Batch {
             is_on_hold: hold.is_some(),
             may_lack_rows: false,
             restored_at_ms,
+            owners,
+            of_other_servers,
         };
 
         let is_confirmed = Witness::confirms(operator, &batch)?;
@@ -100,8 +128,7 @@ impl Batch {
         }
 
         let is_period_missing = MissingPeriod::read(&*operator.read()?)?.is_some();
-        batch.may_lack_rows =
-            batch.definition.source == OWN && (is_period_missing || !is_confirmed);
+        batch.may_lack_rows = is_period_missing || !is_confirmed;
         Ok(batch)
     }
 }
@@ -127,10 +154,8 @@ pub(crate) fn save(
 
     batch.revision += 1;
     for source in &operator.settings.sources {
-        // An agent that joins later must not start a local list again.
-        if batch.source == source.name || batch.source == OWN {
-            operator.batch_source(&source.name).define_batch(batch)?;
-        }
+        // A successor must know the list's name, text and days.
+        operator.batch_source(&source.name).define_batch(batch)?;
     }
     operator.batch_source(OWN).define_batch(batch)?;
     let name = batch.name.clone();
@@ -191,31 +216,6 @@ pub(crate) fn shared_definitions(operator: &Operator) -> Result<Vec<Definition>,
     Ok(all)
 }
 
-fn is_from_this_server(operator: &Operator, batch: &Definition) -> Result<bool, Refusal> {
-    let Some(agent) = &batch.agent else {
-        return Ok(false);
-    };
-    let inbox = operator.read()?;
-    Ok(*agent == inbox::agent_id(&inbox)? || Fact::FormerAgent.is_true_of(&inbox, agent)?)
-}
-
-/// The lists that other servers keep in their own `outbox.db`, whose rows this one cannot read.
-pub(crate) fn of_other_servers(operator: &Operator) -> Result<Vec<Definition>, Refusal> {
-    let mut others = Vec::new();
-    if operator.settings.sources.is_empty() {
-        return Ok(others);
-    }
-
-    let local = local_definitions(operator)?;
-    for batch in shared_definitions(operator)? {
-        let is_local = local.iter().any(|own| own.secret == batch.secret);
-        if batch.source == OWN && !is_local && !is_from_this_server(operator, &batch)? {
-            others.push(batch);
-        }
-    }
-    Ok(others)
-}
-
 /// One definition of each batch whose messages this server can read.
 pub(crate) fn latest_definitions(operator: &Operator) -> Result<Vec<Definition>, Refusal> {
     let mut local = local_definitions(operator)?;
@@ -245,59 +245,29 @@ fn require_complete_sources(operator: &Operator) -> Result<(), ListError> {
     Ok(())
 }
 
-/// Chooses the valid copy of a batch's definition: that of its shared outbox, or else the latest
-/// local one. Fails if a shared outbox has the name with another secret.
-fn choose(
-    name: &BatchName,
-    local: Vec<Definition>,
-    mut shared: Vec<Definition>,
-) -> Result<Option<Definition>, Remark> {
-    let local = local
-        .into_iter()
-        .filter(|batch| batch.name == name.as_str())
-        .max_by_key(|batch| batch.revision);
-    shared.retain(|batch| batch.name == name.as_str());
-    let in_shared_source = shared.iter().find(|batch| batch.source != OWN);
+/// Fails if a shared outbox has the messages of a batch with this name, or has the name with another
+/// secret.
+fn check_name(local: Option<&Definition>, shared: &[Definition]) -> Result<(), Remark> {
+    if shared.iter().chain(local).any(|batch| batch.source != OWN) {
+        return Err(remark!(
+            "SHARED_BATCH",
+            "this list is in a shared outbox, where its messages still go, but it takes no more uploads. Cancel the messages that are out \
+             of date, and send only the new and changed rows, under a new name",
+            "여러 서버가 함께 보내는 명단이라 남은 메시지는 발송되지만 더 올릴 수는 없습니다. 바뀐 메시지를 취소하고, 새 행과 바뀐 행만 새 이름으로 보내 주세요"
+        ));
+    }
 
-    let secret = local
-        .as_ref()
-        .or(in_shared_source)
-        .map(|batch| &batch.secret);
+    let secret = local.map(|batch| &batch.secret);
     if let Some(Definition { host, .. }) = shared.iter().find(|batch| Some(&batch.secret) != secret)
     {
         return Err(remark!(
             "OTHER_SERVER",
-            "a list with this name was started separately on the server {host}. Upload the file there. If that server is lost, check the vendor's \
-             history, and send only to the remaining customers, under a new name",
+            "a list with this name was started separately on the server {host}. Upload the file there. If that server is lost or removed, \
+             first unregister it with `onceward source reassign`",
             "같은 이름의 발송을 {host} 서버에서 따로 시작했습니다. 그 서버에서 파일을 올려 주세요"
         ));
     }
-
-    Ok(in_shared_source.cloned().or(local))
-}
-
-/// The first outbox by name that another agent shares, or else `outbox.db`, where a list can be updated.
-fn source_for_new<'a>(operator: &'a Operator, options: &ListOptions) -> Result<&'a str, Refusal> {
-    if options.update {
-        return Ok(OWN);
-    }
-
-    let names = operator
-        .settings
-        .sources
-        .iter()
-        .map(|source| source.name.as_str());
-    for name in BTreeSet::from_iter(names) {
-        let (mut store, this) = operator.connect(name)?;
-        if store
-            .agents(&this)?
-            .iter()
-            .any(|one| !one.is_this && one.seen_at_ms.is_some())
-        {
-            return Ok(name);
-        }
-    }
-    Ok(OWN)
+    Ok(())
 }
 
 fn new_definition(
@@ -311,7 +281,7 @@ fn new_definition(
     Ok(Definition {
         name: name.as_str().to_owned(),
         secret: fingerprint::random::<32>(),
-        source: source_for_new(operator, options)?.to_owned(),
+        source: OWN.to_owned(),
         host: host.nodename().to_string_lossy().into_owned(),
         agent: Some(inbox::agent_id(&*operator.read()?)?),
         region: settings.agent.region.to_string(),
@@ -343,22 +313,6 @@ pub(crate) fn is_too_old(operator: &Operator, batch: &Definition) -> bool {
     clock::wall_ms() - batch.created_at_ms > clock::ms(operator.settings.retention.keys)
 }
 
-fn check_usable(operator: &Operator, batch: &Definition) -> Result<(), Remark> {
-    let source = &batch.source;
-    if source != OWN && !operator.is_shared(source) {
-        return Err(remark!(
-            "SOURCE_REMOVED",
-            "this list is in the source {source}, which is no longer in the settings. Add it again",
-            "이 발송의 기록은 설정에서 빠진 {source}에 있습니다. 서버 담당자에게 알려 주세요"
-        ));
-    }
-
-    if is_too_old(operator, batch) && batch.written.before.is_none() {
-        return Err(too_old());
-    }
-    Ok(())
-}
-
 pub(crate) fn too_old() -> Remark {
     remark!(
         "TOO_OLD",
@@ -367,18 +321,8 @@ pub(crate) fn too_old() -> Remark {
     )
 }
 
-/// Refuses an update of a batch in a shared outbox, or of restored data before `adopt`. Only this
-/// agent's inbox can tell, in the same step as the change, that a message has not been claimed.
-fn check_updatable(operator: &Operator, batch: &Definition) -> Result<(), ListError> {
-    if batch.source != OWN {
-        return Err(ListError::Conflict(remark!(
-            "SHARED_BATCH",
-            "a list in a shared outbox cannot be updated, because other servers send it too. Cancel the messages that are out of date, \
-             and send their rows under a new name",
-            "여러 서버가 함께 보내는 명단은 고쳐 올릴 수 없습니다. 바뀐 메시지를 취소하고 그 행만 새 이름으로 보내 주세요"
-        )));
-    }
-
+/// Refuses an update of restored data before `adopt`.
+fn check_updatable(operator: &Operator) -> Result<(), ListError> {
     if inbox::needs_adopt(&*operator.read()?)?.is_some() {
         return Err(ListError::Conflict(remark!(
             "NEEDS_ADOPT",

@@ -6,6 +6,7 @@ pub(super) mod erased_rows;
 pub(super) mod identity;
 pub(super) mod members;
 pub(super) mod memory;
+pub(super) mod owner;
 pub(super) mod repeats;
 pub(super) mod statuses;
 pub(crate) mod witness;

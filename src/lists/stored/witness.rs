@@ -52,11 +52,6 @@ impl Witness {
             ..
         } = batch;
 
-        // A shared outbox keeps its keys when this server is restored.
-        if !is_new && definition.source != OWN {
-            return Ok(true);
-        }
-
         let path = path(operator, definition);
         let witness = Self::read(&path).map_err(|error| failure(&path, &error))?;
         if *is_new {

@@ -7,6 +7,7 @@ mod connection;
 pub(crate) mod follow;
 pub(crate) mod forgotten;
 pub(crate) mod import_keys;
+pub(crate) mod lists;
 mod registration;
 pub(crate) mod sharing;
 pub(crate) mod status;

@@ -83,6 +83,8 @@ impl Request for Reassign {
             }
         };
 
+        let lists = super::lists::reassign(operator, server.as_mut(), agent)?;
+
         let by = By::new(who, Did::Reassign, Some(from.clone()));
         let target = self.source.clone();
         operator.write(move |turn| turn.audit(&by, &target, None, None))?;
@@ -108,6 +110,6 @@ impl Request for Reassign {
                  been sent, too. They are HELD on this agent. See `onceward queue --state held`, then `release` or `cancel`."
             );
         }
-        Ok(text)
+        Ok(text + &lists)
     }
 }

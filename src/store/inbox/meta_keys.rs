@@ -91,6 +91,8 @@ keys! {
     Batch = "batch:" => Merged,
     /// The hold of a whole list. Empty once it has ended.
     ListHold = "hold of " => Newer,
+    /// A list that was put on hold because `source reassign` has taken it from this agent.
+    ReassignedList = "reassigned " => Union,
     /// What a job's last success has worked with: see `jobs::Setup`.
     JobSetup = "setup of job " => Union,
     /// Some message may be waiting for this job's next run.

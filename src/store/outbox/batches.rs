@@ -26,6 +26,7 @@ pub(crate) struct Definition {
     /// The secret from which the digests in the keys are computed. Nobody can derive a phone number
     /// from a key without it.
     pub(crate) secret: String,
+    /// [`OWN`], or the shared outbox in which a release before 0.19.0 has put its messages.
     pub(crate) source: String,
     /// The name of the host on which the first upload ran.
     pub(crate) host: String,
@@ -146,6 +147,11 @@ impl Definition {
         });
 
         self.leads.iter().cloned().chain(current).collect()
+    }
+
+    /// When its last message was or is due, as far as that is recorded.
+    pub(crate) fn last_due_ms(&self) -> i64 {
+        self.last_time_ms.unwrap_or(0).max(self.created_at_ms)
     }
 
     /// The earlier of this time and the deadline that all its rows have.

@@ -12,6 +12,7 @@
 pub(crate) mod batches;
 pub(crate) mod drift;
 pub(crate) mod follow;
+pub(crate) mod list_owner;
 pub(crate) mod opt_outs;
 #[cfg(feature = "postgres")]
 pub(crate) mod postgres;

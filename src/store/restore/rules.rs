@@ -229,7 +229,7 @@ pub(crate) const INBOX: &[Table] = &[
           WHERE r.dedup_key = sheet_row.dedup_key AND r.appointment IS NOT NULL
             AND (ours.revision, ours.payload, ours.expires_at_ms) IS (theirs.revision, theirs.payload, theirs.expires_at_ms);
          UPDATE main.sheet_row SET appointment = iif(r.appointment IS sheet_row.appointment, r.appointment, NULL),
-                name_digest = iif(r.name_digest IS sheet_row.name_digest, r.name_digest, NULL), starts_held = sheet_row.starts_held OR r.starts_held
+                name_digest = iif(r.name_digest IS sheet_row.name_digest, r.name_digest, NULL), starts_held = sheet_row.starts_held | r.starts_held
            FROM replaced.sheet_row AS r WHERE r.dedup_key = sheet_row.dedup_key;
          DELETE FROM main.sheet_row WHERE dedup_key IN (SELECT dedup_key FROM main.inbox WHERE fingerprint IS NOT NULL AND dedup_key GLOB 'batch:*')",
         "UPDATE main.sheet_row SET (number, key_cell, key_digest, name) = (r.number, r.key_cell, r.key_digest, r.name)

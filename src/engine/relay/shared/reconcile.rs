@@ -43,7 +43,7 @@ impl Membership {
         opt_outs::publish_all(link)?;
         let definitions = batches::to_share(&link.inbox, &link.context.state_dir, &source)?;
         if !definitions.is_empty() {
-            ask(link, |store, _| store.define_batches(&definitions))?;
+            ask(link, |store, _| store.define_batches(&definitions, &[]))?;
         }
 
         if self.runs.is_empty() {

@@ -18,6 +18,7 @@ use crate::store::inbox::shared::pauses::PauseOrder;
 use crate::store::inbox::shared::report_exchange::{ReportPage, SharedReport};
 use crate::store::inbox::{self, Filter, InitialStatus, Load, Record, StatusChange};
 use crate::store::outbox::drift::Drift;
+use crate::store::outbox::list_owner::ListOwner;
 use crate::store::outbox::shared::report_log::LogEntry;
 use crate::store::outbox::shared::{
     ImportCounts, OptOutChange, OptOutReplica, PauseOrders, Reassigned, ReportLog, SearchPage,
@@ -225,6 +226,10 @@ impl SharedStore for Store {
         Ok(())
     }
 
+    fn list_owner(&mut self) -> Result<ListOwner, DbError> {
+        Ok(ListOwner::default())
+    }
+
     fn report_log(&mut self) -> Result<Option<ReportLog>, DbError> {
         let database = self.get();
         Ok(Some(ReportLog {
@@ -277,9 +282,9 @@ impl SharedStore for Store {
     unused! {
         has_all_keys() -> bool;
         batch_definitions() -> Vec<String>;
-        define_batches(&[(String, String)]) -> ();
+        define_batches(&[(String, String)], &[String]) -> ();
         batch_members(MemberQuery<'_>, &mut dyn FnMut(Member)) -> ();
-        insert_into_batch(&[Message]) -> u32;
+        change_list_owner(&mut dyn FnMut(&mut ListOwner)) -> ListOwner;
         migration_script(bool) -> String;
         drift() -> Drift;
         migrate(&Drift) -> ();

@@ -141,6 +141,21 @@ pub(super) fn begin(
     Ok(())
 }
 
+/// Fails if the filter names a list that this server does not have. Call this after an action that has
+/// found nothing, because a stop must not wait for a shared outbox's answer.
+pub(super) fn require_list(operator: &Operator, filter: &Filter) -> Result<(), Refusal> {
+    let list = filter.key.as_deref().and_then(list_keys::list_key);
+    let Some(list) = list.filter(|list| !list.contains('*') && filter.key == rows_of(list).key)
+    else {
+        return Ok(());
+    };
+
+    if batches::definition(&*operator.read()?, name(list))?.is_some() {
+        return Ok(());
+    }
+    operator.require_list(name(list))
+}
+
 fn name(list: &str) -> &str {
     list.strip_prefix(PREFIX).unwrap_or(list)
 }

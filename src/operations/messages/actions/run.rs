@@ -192,6 +192,9 @@ impl<'a> Run<'a> {
         self.select(filter);
         self.ending_holds = EndingHolds::find(operator, change.action, &self.lift, filter)?;
         self.change_waiting(filter)?;
+        if has_found_nothing(&self.changed) {
+            list_hold::require_list(operator, filter)?;
+        }
 
         // A dry run precedes the command itself, so it must not read every open report.
         let failure = if self.change.dry_run {
@@ -551,15 +554,8 @@ impl<'a> Run<'a> {
         self.canceller.finish(&mut self.changed);
         self.earlier_holds.refuse(&mut self.changed);
 
-        let Changed {
-            changed,
-            left,
-            in_outboxes,
-            still_held,
-            ..
-        } = self.changed;
         match &self.selection {
-            Some(filter) if changed + left + in_outboxes + still_held == 0 => {
+            Some(filter) if has_found_nothing(&self.changed) => {
                 let text = match &self.lift {
                     Lift::Operators(hold, _) => {
                         format!("No matching message has {}.", hold.describe())
@@ -586,6 +582,10 @@ impl<'a> Run<'a> {
             .summarize(&mut self.changed, self.change.dry_run);
         self.changed
     }
+}
+
+fn has_found_nothing(found: &Changed) -> bool {
+    found.changed + found.left + found.in_outboxes + found.still_held == 0
 }
 
 /// Those of `states` that the filter allows.

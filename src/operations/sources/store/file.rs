@@ -8,7 +8,6 @@ use rusqlite::Connection;
 use super::{SourceStore, Unreadable};
 use crate::base::clock;
 use crate::base::text::shell;
-use crate::model::message::Message;
 use crate::model::reason::ReasonCode;
 use crate::operations::sources::follow::NO_AUTOINCREMENT;
 use crate::operations::text::words;
@@ -303,10 +302,6 @@ impl SourceStore for FileSource<'_> {
         visit: &mut dyn FnMut(Member),
     ) -> Result<(), Refusal> {
         self.with_batches(|outbox| batches::members(outbox, query, visit))
-    }
-
-    fn insert_into_batch(&mut self, messages: &[Message]) -> Result<u32, Refusal> {
-        self.with_batches(|outbox| batches::insert(outbox, messages))
     }
 }
 

@@ -12,7 +12,6 @@ use rusqlite::Connection;
 use self::file::FileSource;
 pub(crate) use self::file::OwnOutbox;
 pub(crate) use self::shared::SharedSource;
-use crate::model::message::Message;
 use crate::operations::verdicts::Verdicts;
 use crate::operations::{Filter, Operator, Refusal};
 use crate::store::db::migrate::Migrations;
@@ -67,8 +66,6 @@ pub(crate) trait SourceStore {
         query: MemberQuery<'_>,
         visit: &mut dyn FnMut(Member),
     ) -> Result<(), Refusal>;
-    /// Returns the number of messages whose keys were new.
-    fn insert_into_batch(&mut self, messages: &[Message]) -> Result<u32, Refusal>;
 }
 
 pub(crate) type AnySource<'a> = Box<dyn SourceStore + 'a>;

@@ -5,7 +5,6 @@ use rusqlite::Connection;
 use super::{SourceStore, Timeout, Unreadable};
 use crate::base::clock;
 use crate::config::SourceSettings;
-use crate::model::message::Message;
 use crate::model::reason::ReasonCode;
 use crate::operations::sources::sharing::BULK_TIMEOUT;
 use crate::operations::sources::status::{COUNT_LIMIT, may_be_stale};
@@ -192,7 +191,11 @@ impl SourceStore for SharedSource<'_> {
     }
 
     fn define_batch(&mut self, batch: &Definition) -> Result<(), Refusal> {
-        self.run(|store, _| store.define_batches(&[(batch.key(), batch.to_json())]))?;
+        self.run(|store, _| {
+            let given_up = store.list_owner()?.given_up;
+            let replaceable = Vec::from_iter(given_up.into_iter().map(|one| one.list.secret));
+            store.define_batches(&[(batch.key(), batch.to_json())], &replaceable)
+        })?;
 
         let defined = self.batches()?;
         if defined.iter().any(|stored| stored.secret == batch.secret) {
@@ -209,10 +212,6 @@ impl SourceStore for SharedSource<'_> {
         visit: &mut dyn FnMut(Member),
     ) -> Result<(), Refusal> {
         self.run(|store, _| store.batch_members(query, visit))
-    }
-
-    fn insert_into_batch(&mut self, messages: &[Message]) -> Result<u32, Refusal> {
-        self.run(|store, _| store.insert_into_batch(messages))
     }
 }
 

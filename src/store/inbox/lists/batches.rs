@@ -9,8 +9,9 @@ use crate::store::db::Lossy;
 use crate::store::inbox::record::doubt::CAUSE;
 use crate::store::inbox::record::list_keys::PREFIX;
 use crate::store::inbox::record::lookup::SOURCES;
+use crate::store::inbox::rules::holds::whole_list::INHERITED;
 use crate::store::inbox::rules::objection;
-use crate::store::inbox::{Fact, Meta, OWN, Turn, meta, set_meta};
+use crate::store::inbox::{By, Did, Fact, Meta, OWN, Turn, meta, set_meta};
 
 /// A message of a batch, from the inbox or an outbox.
 pub(crate) struct Member {
@@ -102,6 +103,10 @@ pub(crate) fn definition(inbox: &Connection, name: &str) -> rusqlite::Result<Opt
     meta(inbox, Meta::Batch.of(name))
 }
 
+pub(crate) fn was_reassigned(inbox: &Connection, batch_key: &str) -> rusqlite::Result<bool> {
+    Ok(meta(inbox, Meta::ReassignedList.of(batch_key))?.is_some())
+}
+
 /// Visits the messages of a batch in all sources, including removed ones.
 pub(crate) fn members(
     inbox: &Connection,
@@ -147,13 +152,24 @@ impl Turn<'_> {
     pub(crate) fn hold_batch_with_two_secrets(&self, batch_key: &str) -> rusqlite::Result<()> {
         let reason = ReasonCode::RowChanged
             .with("its list was started twice, before and after a restore. The customer may have two rows");
-        let ids: Vec<i64> = self
-            .prepare(
-                "SELECT id FROM inbox WHERE source = ?1 AND dedup_key > ?2 || ':' AND dedup_key < ?2 || ';'",
-            )?
-            .query_map([OWN, batch_key], |row| row.get(0))?
-            .collect::<rusqlite::Result<_>>()?;
-        self.hold(&ids, &reason)
+        self.hold(&self.ids_in_batch(batch_key)?, &reason)
+    }
+
+    /// Holds a list that another server may send now, and records that, so that a person's release lasts.
+    pub(crate) fn hold_reassigned_list(&self, batch_key: &str) -> rusqlite::Result<()> {
+        let note = "this server was reassigned, so another one may send this list";
+        let by = By::new("agent", Did::Hold, Some(note.to_owned()));
+        self.begin_list_hold(batch_key, &by)?;
+        self.hold(&self.ids_in_batch(batch_key)?, INHERITED)?;
+        set_meta(self, Meta::ReassignedList.of(batch_key), "")
+    }
+
+    fn ids_in_batch(&self, batch_key: &str) -> rusqlite::Result<Vec<i64>> {
+        self.prepare(
+            "SELECT id FROM inbox WHERE source = ?1 AND dedup_key > ?2 || ':' AND dedup_key < ?2 || ';'",
+        )?
+        .query_map([OWN, batch_key], |row| row.get(0))?
+        .collect()
     }
 
     /// Records that a message was cancelled with the rest of its list, and not because its customer

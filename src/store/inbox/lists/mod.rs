@@ -11,13 +11,13 @@ pub(crate) mod update;
 use super::Turn;
 use crate::model::lifecycle::Status;
 use crate::model::message::Message;
-use crate::model::reason::Occasion;
+use crate::model::reason::{Occasion, ReasonCode};
 use crate::store::inbox::OWN;
 use crate::store::inbox::rules::holds::Subject;
 
 impl Turn<'_> {
     /// Holds a row that was just ingested, if its customer's earlier message was stopped, if its list
-    /// is on hold, or if a restore may have lost an upload that already sent it.
+    /// is on hold, or if a lost server or an upload that a restore has lost may have sent it.
     pub(super) fn apply_list_holds(
         &self,
         id: i64,
@@ -25,8 +25,15 @@ impl Turn<'_> {
         status: Status,
     ) -> rusqlite::Result<()> {
         let dedup_key = &message.dedup_key;
-        if self.starts_held(dedup_key)? {
+        let first = self.first_holds(dedup_key)?;
+        if first.follows_stop {
             self.hold_again(dedup_key)?;
+        }
+        if first.may_be_sent && status.is_waiting() {
+            let why = "its row was due before this server took over the lists of another one";
+            self.hold(&[id], &ReasonCode::MayBeSent.with(why))?;
+            // That server had another id for it.
+            self.lose_trace(id)?;
         }
         self.hold_as_due(&Subject::unread(OWN, message), Occasion::Upload, None)?;
 

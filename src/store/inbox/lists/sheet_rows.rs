@@ -33,6 +33,15 @@ impl SheetRow {
     }
 }
 
+/// Why a message is held as soon as it is ingested. These are the two bits of `starts_held`.
+#[derive(Clone, Copy)]
+pub(crate) struct FirstHolds {
+    /// A person has stopped its customer's earlier message.
+    pub(crate) follows_stop: bool,
+    /// A lost server may have sent its row.
+    pub(crate) may_be_sent: bool,
+}
+
 pub(super) fn read(row: &rusqlite::Row<'_>) -> rusqlite::Result<SheetRow> {
     from_row!(row => SheetRow { number, key_cell, name, appointment })
 }
@@ -195,19 +204,27 @@ impl Turn<'_> {
         }
     }
 
-    /// Sets whether a message that is about to be inserted starts on hold. An outbox row cannot ask
-    /// for a hold itself.
-    pub(crate) fn set_starts_held(&self, key: &str, is_held: bool) -> rusqlite::Result<()> {
+    /// Sets the holds with which a message that is about to be inserted starts. An outbox row cannot ask
+    /// for a hold itself. A doubt stays, because the repetition of an interrupted upload may not see it.
+    pub(crate) fn set_first_holds(&self, key: &str, holds: FirstHolds) -> rusqlite::Result<()> {
+        let bits = u8::from(holds.follows_stop) | u8::from(holds.may_be_sent) << 1;
         self.prepare_cached(
-            "UPDATE sheet_row SET starts_held = ?2 WHERE dedup_key = ?1 AND starts_held <> ?2",
+            "UPDATE sheet_row SET starts_held = starts_held & 2 | ?2 WHERE dedup_key = ?1 AND starts_held <> ?2",
         )?
-        .execute((key, is_held))
+        .execute((key, bits))
         .map(drop)
     }
 
-    pub(in crate::store::inbox) fn starts_held(&self, key: &str) -> rusqlite::Result<bool> {
-        self.prepare_cached("SELECT 1 FROM sheet_row WHERE dedup_key = ?1 AND starts_held")?
-            .exists([key])
+    pub(super) fn first_holds(&self, key: &str) -> rusqlite::Result<FirstHolds> {
+        let bits: Option<u8> = self
+            .prepare_cached("SELECT starts_held & 3 FROM sheet_row WHERE dedup_key = ?1")?
+            .query_row([key], |row| row.get(0))
+            .optional()?;
+        let bits = bits.unwrap_or(0);
+        Ok(FirstHolds {
+            follows_stop: bits & 1 != 0,
+            may_be_sent: bits & 2 != 0,
+        })
     }
 
     /// Sets a row's number. `None` means that the list no longer has the row.

@@ -1,7 +1,7 @@
 //! Batches in a shared outbox. Each definition is a row of `outbox_key`, a table that applications
-//! cannot read. The row has no `deleted_ms`, so it never expires.
+//! cannot read. The row has no `deleted_ms`, so it never expires. The [`ListOwner`] is such a row too.
 
-use serde_json::{Value, json};
+use tokio_postgres::Row;
 use tokio_postgres::types::Type;
 
 use super::encoding::Lacking;
@@ -9,9 +9,9 @@ use super::insert::commit_durably;
 use super::people::inbox_status;
 use super::{BEGIN, Server};
 use crate::model::lifecycle::Status;
-use crate::model::message::Message;
 use crate::store::db::DbError;
 use crate::store::inbox::lists::batches::{Member, MemberQuery, RowFacts};
+use crate::store::outbox::list_owner::ListOwner;
 
 /// Selects the definition of each batch.
 const DEFINITIONS: &str = "
@@ -23,26 +23,32 @@ const DEFINITIONS: &str = "
         FROM batch WHERE key < 'batch;')
     SELECT content FROM batch JOIN onceward.outbox_key ON dedup_key = key WHERE content LIKE '{%'";
 
-/// The first definition of a name stays. That of a server's local batch follows its revisions, so that
-/// the other servers know its text and its days. JSON functions would fail in some encodings.
+/// The first definition of a name stays, unless its secret is among `$3`. That of a server's local batch
+/// follows its revisions, so that the other servers know its text and its days. JSON functions would
+/// fail in some encodings.
 const DEFINE: &str = r#"
     INSERT INTO onceward.outbox_key AS old (dedup_key, content)
     SELECT DISTINCT ON (key) * FROM unnest($1, $2) AS new (key, content) ORDER BY key, substring(content FROM '"revision":([0-9]+)')::bigint DESC
     ON CONFLICT (dedup_key) DO UPDATE SET content = excluded.content
      WHERE old.content LIKE '%"source":"outbox"%'
        AND substring(old.content FROM '"secret":"([^"]*)') = substring(excluded.content FROM '"secret":"([^"]*)')
-       AND substring(old.content FROM '"revision":([0-9]+)')::bigint < substring(excluded.content FROM '"revision":([0-9]+)')::bigint"#;
+       AND substring(old.content FROM '"revision":([0-9]+)')::bigint < substring(excluded.content FROM '"revision":([0-9]+)')::bigint
+        OR substring(old.content FROM '"secret":"([^"]*)') = ANY ($3)"#;
 
-/// Serializes uploads. Otherwise two could both find a key unused, and the trigger would store the
-/// second row as a conflict.
-const LOCK_UPLOADS: &str =
-    "SELECT pg_advisory_xact_lock('onceward.outbox_key'::regclass::oid::bigint)";
+/// The owner's key is that of a batch without a name, which [`DEFINITIONS`] skips in every release.
+const OWNER: &str = "SELECT content FROM onceward.outbox_key WHERE dedup_key = 'batch:'";
 
-const INSERT: &str = "
-    INSERT INTO onceward.outbox (dedup_key, kind, recipient, payload, class, destination, priority, not_before_ms, expires_at_ms)
-    SELECT dedup_key, kind, recipient, payload, class, destination, priority, nullif(not_before_ms, 0), expires_at_ms
-      FROM json_populate_recordset(NULL::onceward.outbox, $1::text::json) AS new
-     WHERE (SELECT true FROM onceward.outbox_key AS used WHERE used.dedup_key = new.dedup_key) IS NULL";
+/// Like [`OWNER`], but locks the row, which it creates if necessary.
+const LOCK_OWNER: &str = "
+    INSERT INTO onceward.outbox_key (dedup_key) VALUES ('batch:') ON CONFLICT (dedup_key) DO UPDATE SET deleted_ms = NULL
+    RETURNING content";
+
+const STORE_OWNER: &str = "UPDATE onceward.outbox_key SET content = $1 WHERE dedup_key = 'batch:'";
+
+fn read_owner(row: &Row) -> ListOwner {
+    let json = row.get::<_, Option<&str>>("content").unwrap_or_default();
+    serde_json::from_str(json).unwrap_or_default()
+}
 
 impl Server {
     pub(crate) fn has_all_keys(&mut self) -> Result<bool, DbError> {
@@ -58,6 +64,7 @@ impl Server {
     pub(crate) fn define_batches(
         &mut self,
         definitions: &[(String, String)],
+        replaceable: &[String],
     ) -> Result<(), DbError> {
         self.run(async |client| {
             client.batch_execute(BEGIN).await?;
@@ -75,7 +82,11 @@ impl Server {
             let added = client
                 .execute_typed(
                     DEFINE,
-                    &[(&keys, Type::TEXT_ARRAY), (&values, Type::TEXT_ARRAY)],
+                    &[
+                        (&keys, Type::TEXT_ARRAY),
+                        (&values, Type::TEXT_ARRAY),
+                        (&replaceable, Type::TEXT_ARRAY),
+                    ],
                 )
                 .await?;
             commit_durably(client, added).await
@@ -135,23 +146,27 @@ impl Server {
         }
     }
 
-    pub(crate) fn insert_into_batch(&mut self, messages: &[Message]) -> Result<u32, DbError> {
-        let rows = messages.iter().map(|message| {
-            json!({
-                "dedup_key": message.dedup_key, "kind": message.kind, "recipient": message.recipient, "payload": message.payload,
-                "class": message.class.as_str(), "destination": message.destination.as_str(), "priority": message.priority,
-                "not_before_ms": message.not_before_ms, "expires_at_ms": message.expires_at_ms,
-            })
-        });
-        let rows = rows.collect::<Value>().to_string();
+    pub(crate) fn list_owner(&mut self) -> Result<ListOwner, DbError> {
+        let rows = self.ask(OWNER, &[])?;
+        Ok(rows.first().map(read_owner).unwrap_or_default())
+    }
 
-        self.run(async |client| {
+    pub(crate) fn change_list_owner(
+        &mut self,
+        change: &mut dyn FnMut(&mut ListOwner),
+    ) -> Result<ListOwner, DbError> {
+        self.transaction(async |client| {
+            let mut owner = read_owner(&client.query_typed_one(LOCK_OWNER, &[]).await?);
+            change(&mut owner);
+
+            let json = serde_json::json!(owner).to_string();
+            let json = Lacking::among(client, [json.as_str()])
+                .await?
+                .escape_in(&json);
             client
-                .batch_execute(&format!("{BEGIN}; {LOCK_UPLOADS}"))
+                .execute_typed(STORE_OWNER, &[(&json, Type::TEXT)])
                 .await?;
-            let inserted = client.execute_typed(INSERT, &[(&rows, Type::TEXT)]).await?;
-            commit_durably(client, inserted).await?;
-            Ok(inserted as u32)
+            Ok(owner)
         })
     }
 }

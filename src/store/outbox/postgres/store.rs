@@ -5,7 +5,6 @@ use std::time::Duration;
 use super::{PostgresOutbox, Server, name_there};
 use super::{agents, jobs, migrate, opt_outs, pause, reports, setup, test_system};
 use crate::config::{Route, Settings};
-use crate::model::message::Message;
 use crate::model::recipient::{RecipientSearch, Region};
 use crate::policy::consent::OptOut;
 use crate::store::db::DbError;
@@ -18,6 +17,7 @@ use crate::store::inbox::shared::pauses::PauseOrder;
 use crate::store::inbox::shared::report_exchange::{ReportPage, SharedReport};
 use crate::store::inbox::{Filter, Load, Record};
 use crate::store::outbox::drift::Drift;
+use crate::store::outbox::list_owner::ListOwner;
 use crate::store::outbox::shared::report_log::LogEntry;
 use crate::store::outbox::shared::{
     ImportCounts, OptOutChange, PauseOrders, Reassigned, ReportLog, SearchPage, SharedRow,
@@ -98,9 +98,10 @@ impl SharedStore for Server {
     forward! {
         Server => has_all_keys() -> bool;
         Server => batch_definitions() -> Vec<String>;
-        Server => define_batches(definitions: &[(String, String)]) -> ();
+        Server => define_batches(definitions: &[(String, String)], replaceable: &[String]) -> ();
         Server => batch_members(query: MemberQuery<'_>, visit: &mut dyn FnMut(Member)) -> ();
-        Server => insert_into_batch(messages: &[Message]) -> u32;
+        Server => list_owner() -> ListOwner;
+        Server => change_list_owner(change: &mut dyn FnMut(&mut ListOwner)) -> ListOwner;
         Server => drift() -> Drift;
         Server => migrate(drift: &Drift) -> ();
         Server => refuse_old_agents() -> ();

@@ -8,7 +8,6 @@ use super::{
     SharingAgent,
 };
 use crate::config::{Route, Settings};
-use crate::model::message::Message;
 use crate::model::recipient::{RecipientSearch, Region};
 use crate::policy::consent::OptOut;
 use crate::store::db::DbError;
@@ -22,6 +21,7 @@ use crate::store::inbox::shared::report_exchange::{ReportPage, SharedReport};
 use crate::store::inbox::{Filter, Load, Record};
 use crate::store::outbox::Outbox;
 use crate::store::outbox::drift::Drift;
+use crate::store::outbox::list_owner::ListOwner;
 use crate::store::outbox::sqlite::waiting::OutboxPage;
 use crate::store::outbox::waker::Waker;
 
@@ -44,17 +44,25 @@ pub(crate) trait SharedStore: Send {
     /// put back the keys that it lost.
     fn has_all_keys(&mut self) -> Result<bool, DbError>;
     fn batch_definitions(&mut self) -> Result<Vec<String>, DbError>;
-    /// Stores batch definitions, given as (key, JSON). Never replaces an existing one.
-    fn define_batches(&mut self, definitions: &[(String, String)]) -> Result<(), DbError>;
+    /// Stores batch definitions, given as (key, JSON). Replaces another batch of the same name only if its
+    /// secret is `replaceable`.
+    fn define_batches(
+        &mut self,
+        definitions: &[(String, String)],
+        replaceable: &[String],
+    ) -> Result<(), DbError>;
     /// Visits every key of a batch, including those whose rows were deleted.
     fn batch_members(
         &mut self,
         query: MemberQuery<'_>,
         visit: &mut dyn FnMut(Member),
     ) -> Result<(), DbError>;
-    /// Inserts the messages whose keys are new, and counts them. Skips the others, even if their
-    /// content differs.
-    fn insert_into_batch(&mut self, messages: &[Message]) -> Result<u32, DbError>;
+    fn list_owner(&mut self) -> Result<ListOwner, DbError>;
+    /// Changes that record under a lock, and returns the result.
+    fn change_list_owner(
+        &mut self,
+        change: &mut dyn FnMut(&mut ListOwner),
+    ) -> Result<ListOwner, DbError>;
 
     fn migrations(&self) -> &'static Migrations;
     /// The SQL that [`Self::migrate`], and optionally [`Self::refuse_old_agents`], would run.
