@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::Duration;
 
+use super::data::explain_settings;
 use super::print::{self, errln, outln};
 use super::reach::Context;
 use super::{boot, input, lockout, payload, signals};
@@ -66,7 +67,7 @@ pub(super) struct Args {
 }
 
 pub(super) fn run(path: &Path, args: &Args) -> Result<(), Refusal> {
-    let settings = Settings::load_strictly(path)?;
+    let settings = Settings::load_strictly(path).map_err(explain_settings)?;
     let count = settings.destinations.len();
     let file = settings.file.clone();
     // Before root becomes the state's owner, because systemd does not answer a uid without an account.

@@ -132,10 +132,7 @@ pub(super) fn restore(settings: &Path, args: &RestoreArgs) -> Result<(), Refusal
 fn restore_and_record(settings: &Path, args: &RestoreArgs) -> Result<(), Refusal> {
     let settings = match &args.folder {
         Some(folder) => {
-            let (settings, _) = load_despite_mistakes(settings).map_err(|mut refusal| {
-                explain_missing_settings(&mut refusal, settings);
-                refusal
-            })?;
+            let (settings, _) = load_despite_mistakes(settings)?;
             let restored = restore::from_folder(&settings, folder)?;
             outln!("{}", restored.in_words(&settings.agent.timezone));
             settings
@@ -163,8 +160,6 @@ pub(super) fn explain_to_root(mut refusal: Refusal) -> Refusal {
 
 /// Adds the way back to an error about a lost database, or about the settings of a lost server.
 pub(super) fn explain_loss(refusal: &mut Refusal, settings: &Path) {
-    explain_missing_settings(refusal, settings);
-
     // Root looks into the state only as its owner.
     if loss::own_files::may_be_named_in(&refusal.text) {
         let settings = Settings::salvage(settings);
@@ -174,16 +169,18 @@ pub(super) fn explain_loss(refusal: &mut Refusal, settings: &Path) {
     }
 }
 
-/// `init` alone would begin a branch without the opt-outs and keys of a lost one. Nothing need be
-/// left of that branch on this machine, so the restore is always named.
-fn explain_missing_settings(refusal: &mut Refusal, settings: &Path) {
-    let missing = SettingsError::Missing(PathBuf::new()).to_string();
-    if refusal.text.ends_with(&missing) {
-        refusal.text += &format!(
-            "\nIf this server replaces another, or its settings were lost, do not run `init`. {}",
-            how_to_restore_settings(settings)
-        );
-    }
+/// The refusal for settings that cannot be loaded. If they are missing, `init` alone would begin a
+/// branch without the opt-outs and keys of a lost one. Nothing need be left of that branch on this
+/// machine, so the restore is always named.
+pub(super) fn explain_settings(error: SettingsError) -> Refusal {
+    let SettingsError::Missing(path) = &error else {
+        return error.into();
+    };
+
+    Refusal::not_found(format!(
+        "{error}\nIf this server replaces another, or its settings were lost, do not run `init`. {}",
+        how_to_restore_settings(path)
+    ))
 }
 
 /// The sentences that say how to get lost settings back.

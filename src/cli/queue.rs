@@ -59,6 +59,7 @@ pub(super) fn run(context: &Context, args: QueueArgs) -> Result<(), Refusal> {
     };
 
     let mut all = page(None, limit)?;
+    let has_no_match = all.count() == 0 && all.next.is_none();
     // The agent paginates long lists.
     while let Some(after) = all.next {
         let left = limit.saturating_sub(all.messages.len() as u32);
@@ -104,10 +105,10 @@ pub(super) fn run(context: &Context, args: QueueArgs) -> Result<(), Refusal> {
 
     let overview = filter.trouble.then(|| context.ask(&GetStatus::default()));
     let has_unused_input = matches!(&overview, Some(Ok(one)) if !one.unused_input.is_empty());
-    for remark in &all.remarks {
-        if !(has_unused_input && remark.starts_with("No message needs attention")) {
-            errln!("{remark}");
-        }
+    // The first remark would then say that nothing needs attention.
+    let skipped = usize::from(has_unused_input && has_no_match && filter.is_only_trouble());
+    for remark in all.remarks.iter().skip(skipped) {
+        errln!("{remark}");
     }
 
     // The rows have this advice too, but a terminal truncates them.

@@ -21,6 +21,7 @@ use std::time::Duration;
 use serde::de::DeserializeOwned;
 
 use super::agent_stream::AgentStream;
+use super::data::explain_settings;
 use super::logging;
 use super::print::errln;
 use crate::base::{clock, user};
@@ -142,7 +143,7 @@ pub(super) fn load_despite_mistakes(
 ) -> Result<(Settings, Option<SettingsError>), Refusal> {
     let (settings, mistakes) = Settings::load_despite_mistakes(path).map_err(|error| {
         let is_wrong = matches!(error, SettingsError::Wrong(..));
-        let mut refusal = Refusal::from(error);
+        let mut refusal = explain_settings(error);
         if is_wrong {
             refusal.text += "\nCommands need valid [agent] and [listen] sections. A running agent keeps sending. \
                              To stop it, run `sudo systemctl stop onceward`";

@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use super::data::explain_settings;
 use super::print::outln;
 use super::reach::ask_agent;
 use crate::base::user;
@@ -14,7 +15,7 @@ pub(super) fn run(path: &Path) -> Result<(), Refusal> {
     let mistakes = match Settings::load_strictly(path) {
         Ok(_) => None,
         Err(mistakes @ SettingsError::Wrong(..)) => Some(mistakes),
-        Err(error) => return Err(error.into()),
+        Err(error) => return Err(explain_settings(error)),
     };
     let settings = Settings::salvage(path);
     user::become_owner_of(&settings.agent.state_dir)?;

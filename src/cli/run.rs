@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use sd_notify::NotifyState;
 
+use super::data::explain_settings;
 use super::{logging, signals};
 use crate::base::user;
 use crate::config::Settings;
@@ -22,9 +23,11 @@ const STATUS_INTERVAL: Duration = Duration::from_secs(20);
 
 pub(super) fn run(path: &Path) -> Result<(), Refusal> {
     let signal = Signal::listen()?;
-    let settings = Settings::load_with_secrets(path).inspect_err(|error| {
-        alert::report_failed_start(path, &error.outline(), error.may_pass());
-    })?;
+    let settings = Settings::load_with_secrets(path)
+        .inspect_err(|error| {
+            alert::report_failed_start(path, &error.outline(), error.may_pass());
+        })
+        .map_err(explain_settings)?;
     let agent = start(settings).inspect_err(|refusal| {
         // These kinds have the exit codes in the systemd unit's RestartPreventExitStatus.
         let is_retried = !matches!(refusal.kind, Kind::Settings | Kind::NotFound);

@@ -155,14 +155,14 @@ fn is_temporary(path: &Path) -> bool {
 /// Says why the agent has not found a temporary file. Only the command can tell whether it exists.
 fn explain_private_tmp(refusal: Refusal, path: &Path) -> Refusal {
     let shown = path.display().to_string();
-    let is_not_found = refusal.kind == Kind::NotFound && refusal.text.starts_with(&shown);
+    let is_not_found = refusal.kind == Kind::NotFound && refusal.field.as_ref() == Some(&shown);
     if !is_not_found || !is_temporary(path) {
         return refusal;
     }
 
     let text = match path.try_exists() {
         Ok(false) => format!("{}. Note that {PRIVATE_TMP}", refusal.text),
-        Ok(true) | Err(_) => format!("{shown}: {PRIVATE_TMP}"),
+        Ok(true) | Err(_) => PRIVATE_TMP.to_owned(),
     };
     Refusal { text, ..refusal }
 }

@@ -55,16 +55,15 @@ mod row;
 mod stored;
 
 pub(crate) use self::options::ListOptions;
-pub(crate) use self::options::error::{ListError, NEEDS_CLASS, explain};
+pub(crate) use self::options::error::{ListError, explain, rows_need_class};
 pub(crate) use self::options::key::BatchName;
-pub(crate) use self::overlaps::repeats::waiting_batch;
 pub(crate) use self::report::lines::Line;
 pub(crate) use self::report::outlook::Waiting;
 pub(crate) use self::report::{Counts, ListReport, RelatedReminder, RowAction, RowChange};
 pub(crate) use self::requests::progress::{BatchRow, Batches, ListBatches, Progress, ShowBatch};
 pub(crate) use self::requests::single::SingleMessage;
 pub(crate) use self::requests::survey::{Column, Survey};
-pub(crate) use self::requests::upload::{PreviewList, SendList};
+pub(crate) use self::requests::upload::{PreviewList, PreviewOrAsk, Previewed, SendList};
 pub(crate) use self::row::compose::DEFAULT_KIND;
 pub(crate) use self::row::remark::RowRemark;
 pub(crate) use self::stored::erased_rows::erase_sheet_rows;

@@ -9,7 +9,7 @@ use crate::erase::Erase;
 use crate::jobs::{
     EnqueueJob, ForgetRefusals, LargeRun, OptOutJob, PreviewJob, PreviewListJob, RemoveJob, SendJob,
 };
-use crate::lists::{ListBatches, PreviewList, SendList, ShowBatch};
+use crate::lists::{ListBatches, PreviewList, PreviewOrAsk, SendList, ShowBatch};
 use crate::operations::health::first_contact::{BeginContact, FollowContact};
 use crate::operations::messages::actions::confirmation::{BeginQuestion, CONFIRMED, Confirmed};
 use crate::operations::messages::intake::enqueue::PreviewEnqueue;
@@ -56,7 +56,7 @@ requests! {
     Reassign ImportKeys SwitchAllServers FollowSource
     ApplicationFiles CheckSourceName
     StepsBeforeAdopt AccountForPeriod ListLogins RevokeLogins Reload
-    PreviewList SendList ListBatches ShowBatch
+    PreviewList PreviewOrAsk SendList ListBatches ShowBatch
     MarkHandled NoteUnused AcceptUnused Replace WhyStopped LookAtNames
     EnqueueJob PreviewJob OptOutJob SendJob PreviewListJob RemoveJob ForgetRefusals
 }

@@ -10,15 +10,40 @@ pub(crate) struct Remark {
     /// Empty if `code` is a reason code, which the page translates itself.
     #[serde(skip)]
     pub(crate) korean: String,
+    /// The remedy that the text offers, if the code alone does not tell it.
+    #[serde(skip)]
+    pub(crate) remedy: Option<Remedy>,
+}
+
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) enum Remedy {
+    IgnoreColumn,
+    KeyColumn,
+    /// Say that the text is no advertising.
+    Notice,
+    /// Upload the file under this list's name.
+    OtherList(String),
+}
+
+impl Remark {
+    pub(crate) fn new(code: &str, text: String, korean: String) -> Self {
+        Self {
+            code: code.to_owned(),
+            text,
+            korean,
+            remedy: None,
+        }
+    }
+
+    pub(crate) fn offering(mut self, remedy: Remedy) -> Self {
+        self.remedy = Some(remedy);
+        self
+    }
 }
 
 macro_rules! remark {
     ($code:expr, $english:literal, $korean:literal) => {
-        $crate::base::text::remark::Remark {
-            code: $code.to_owned(),
-            text: format!($english),
-            korean: format!($korean),
-        }
+        $crate::base::text::remark::Remark::new($code, format!($english), format!($korean))
     };
 }
 pub(crate) use remark;

@@ -15,6 +15,7 @@ use crate::base::text::invisible;
 use crate::base::text::lines::read_file;
 use crate::base::text::pattern::captures;
 use crate::base::user;
+use crate::cli::data::explain_settings;
 use crate::config::job_file::{self, OptOuts};
 use crate::config::{JOBS_FOLDER, Secret, Settings};
 use crate::lists::ListOptions;
@@ -93,8 +94,8 @@ impl JobFile {
         let path = folder.join(format!("{name}.sql"));
         let text = read_file(&path).map_err(|error| Refusal::unreadable(&path, &error))?;
 
-        let agent_zone = Settings::load_despite_mistakes(settings)?.0.agent.timezone;
-        Self::parse(&text, name, &folder, agent_zone)
+        let (loaded, _) = Settings::load_despite_mistakes(settings).map_err(explain_settings)?;
+        Self::parse(&text, name, &folder, loaded.agent.timezone)
             .map_err(|why| Refusal::new(Kind::Settings, format!("{}: {why}", path.display())))
     }
 

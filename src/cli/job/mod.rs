@@ -206,6 +206,7 @@ impl Job<'_> {
         let options = ListOptions {
             skip_invalid: true,
             is_job: true,
+            is_printed: self.dry_run && !self.json,
             ..options.clone()
         };
 

@@ -1,10 +1,11 @@
 //! `batch`: the progress of one list, or the names of all.
 
 use super::preview::{print_rows, when};
+use crate::base::text::remark::Remark;
 use crate::base::text::shell;
 use crate::cli::print::{self, outln};
 use crate::cli::reach::Context;
-use crate::lists::{ListBatches, RowRemark, ShowBatch};
+use crate::lists::{ListBatches, RowRemark, ShowBatch, explain};
 use crate::model::reason::{self, ReasonCode};
 use crate::operations::Refusal;
 
@@ -76,7 +77,10 @@ pub(in crate::cli) fn batch(context: &Context, args: BatchArgs) -> Result<(), Re
         column: None,
         name: one.row.name,
         appointment: None,
-        remark: one.remark,
+        remark: Remark {
+            text: explain(&one.remark),
+            ..one.remark
+        },
     });
     print_rows("Rows without a message", &Vec::from_iter(left_out));
 

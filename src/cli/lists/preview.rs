@@ -340,7 +340,7 @@ pub(super) fn print_rows(title: &str, rows: &[RowRemark]) {
             .as_ref()
             .map(|name| format!(" ({name})"))
             .unwrap_or_default();
-        outln!("  row {row}{column}: {}{name}", explain(remark));
+        outln!("  row {row}{column}: {}{name}", remark.text);
     }
 }
 

@@ -13,7 +13,9 @@ use crate::cli::job::{self, Job, JobArgs, Prints};
 use crate::cli::print::{self, errln, outln};
 use crate::cli::reach::Context;
 use crate::cli::unused::Unused;
-use crate::lists::{ListOptions, ListReport, NEEDS_CLASS, PreviewList, SendList};
+use crate::lists::{
+    ListOptions, ListReport, PreviewList, PreviewOrAsk, Previewed, SendList, rows_need_class,
+};
 use crate::operations::text::file::FileBytes;
 use crate::operations::text::words;
 use crate::operations::{Kind, Refusal};
@@ -105,6 +107,7 @@ fn upload(
         file,
         options: ListOptions {
             is_unattended: unused.is_unattended(),
+            is_printed: !args.json,
             ..args.options.clone()
         },
     };
@@ -190,16 +193,14 @@ fn preview(
     list: &mut PreviewList,
     args: &SendArgs,
 ) -> Result<ListReport, Refusal> {
-    let first = context.ask(&*list);
-    let why = match &first {
-        Err(refusal) if refusal.text.starts_with(NEEDS_CLASS) => refusal.text.clone(),
-        Ok(report) if report.needs_class && report.is_stopped_by_rows() => rows_need_class(),
-        _ => return first,
-    };
     if args.json || !stdin().is_terminal() || !stdout().is_terminal() {
-        return first;
+        return context.ask(&*list);
     }
 
+    let why = match context.ask(&PreviewOrAsk(list.clone()))? {
+        Previewed::Report(report) => return Ok(*report),
+        Previewed::NeedsClass(why) => why,
+    };
     outln!("{why}.\nIs this text a notice or advertising? [notice/advertising]");
     match input::reads_word()?.trim_start_matches('-') {
         // "n" may be meant as no.
@@ -214,12 +215,6 @@ fn preview(
     };
     outln!("Going on with {flag}. Add it if you repeat this command.\n");
     context.ask(&*list)
-}
-
-fn rows_need_class() -> String {
-    format!(
-        "{NEEDS_CLASS}, because some rows refuse advertising. A notice also goes to them. Advertising needs a condition that leaves them out"
-    )
 }
 
 /// Shows the preview, and returns its confirmation if the list is to be queued.

@@ -2,7 +2,7 @@
 //! left out. A job neither inherits a condition nor is refused, because its own file decides.
 
 use super::ListOptions;
-use crate::base::text::remark::{Remark, remark};
+use crate::base::text::remark::{Remark, Remedy, remark};
 use crate::model::mark::fold_name;
 use crate::model::remark_code;
 use crate::spreadsheet::list::filter::Condition;
@@ -87,7 +87,7 @@ impl ListOptions {
                     ". To send to every row instead, ignore that column",
                     ". 모든 행에 보내려면 ‘무시할 열’에 그 제목을 적어 주세요",
                 ),
-                Some(column) if mailing.plainly_has_consent(column) => ("", ""),
+                Some(column) if mailing.plainly_has_consent(column) => return Err(remark),
                 _ => (
                     ". If everybody in this file is to get the advertisement, and has agreed to it, ignore that column",
                     ". 파일의 고객 모두가 광고 수신에 동의했고 모두에게 보내려면 ‘무시할 열’에 그 제목을 적어 주세요",
@@ -95,7 +95,7 @@ impl ListOptions {
             };
             remark.text += english;
             remark.korean += korean;
-            return Err(remark);
+            return Err(remark.offering(Remedy::IgnoreColumn));
         }
         Ok(())
     }

@@ -1,11 +1,11 @@
 //! Why an upload is refused, and the options of the command that get past it.
 
-use crate::base::text::remark::Remark;
+use crate::base::text::remark::{Remark, Remedy};
 use crate::model::remark_code;
 use crate::operations::{Kind, Refusal};
 
 /// The start of every error that a person ends by saying whether the text is a notice.
-pub(crate) const NEEDS_CLASS: &str = "--notice or --advertising is needed";
+const NEEDS_CLASS: &str = "--notice or --advertising is needed";
 
 /// Why a whole list was refused.
 pub(crate) enum ListError {
@@ -47,10 +47,16 @@ impl From<ListError> for Refusal {
     }
 }
 
+pub(crate) fn rows_need_class() -> String {
+    format!(
+        "{NEEDS_CLASS}, because some rows refuse advertising. A notice also goes to them. Advertising needs a condition that leaves them out"
+    )
+}
+
 /// A remark's text, followed by the command-line options that resolve it.
 pub(crate) fn explain(remark: &Remark) -> String {
     // A remark does not offer to ignore a column that plainly refuses an advertisement.
-    let offers_to_ignore = remark.text.contains(" ignore ");
+    let offers_to_ignore = remark.remedy == Some(Remedy::IgnoreColumn);
     let options = match remark.code.as_str() {
         remark_code::CONSENT_COLUMN | remark_code::LOSES_CONDITION if offers_to_ignore => {
             " (--where 'COLUMN=VALUE' or --ignore-column COLUMN)"
@@ -58,12 +64,12 @@ pub(crate) fn explain(remark: &Remark) -> String {
         remark_code::CONSENT_COLUMN | remark_code::LOSES_CONDITION => " (--where 'COLUMN=VALUE')",
         "SEVERAL_PHONE_COLUMNS" | "UNCERTAIN_PHONE_COLUMN" => " with --column",
         "NOT_IN_FILE" | "OTHER_TIME" => ". To update the list to match the file, add --update",
-        "COLLISION" if remark.text.contains("key column") => " (--key-column COLUMN)",
+        "COLLISION" if remark.remedy == Some(Remedy::KeyColumn) => " (--key-column COLUMN)",
         remark_code::REFUSES => {
-            let ways = match offers_to_ignore {
-                true => " or --ignore-column COLUMN",
-                false if remark.text.contains("notice") => " or --notice",
-                false => "",
+            let ways = match remark.remedy {
+                Some(Remedy::IgnoreColumn) => " or --ignore-column COLUMN",
+                Some(Remedy::Notice) => " or --notice",
+                _ => "",
             };
             return format!(
                 "{} (--where 'COLUMN!=VALUE'{ways}). So that no other list reaches the customer, add an opt-out with `onceward suppress add NUMBER`, and --class ADVERTISING if it is only for advertising",

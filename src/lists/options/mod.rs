@@ -80,6 +80,10 @@ pub(crate) struct ListOptions {
     #[arg(skip)]
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(crate) is_unattended: bool,
+    /// A command prints the report, so the remarks on rows name the options that resolve them.
+    #[arg(skip)]
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_printed: bool,
     /// The format of a job's output, if the job has declared it.
     #[arg(skip)]
     #[serde(skip_serializing_if = "Option::is_none")]

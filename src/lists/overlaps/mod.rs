@@ -15,7 +15,7 @@ mod dropped;
 mod duplicates;
 mod holds;
 mod reliance;
-pub(super) mod repeats;
+mod repeats;
 pub(super) mod warnings;
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -21,7 +21,7 @@ use jiff::civil::Date;
 
 use super::Other;
 use super::duplicates::{gap, is_live, makes_a_copy_needless};
-use crate::base::text::remark::{Remark, remark};
+use crate::base::text::remark::{Remark, Remedy, remark};
 use crate::lists::plan::{Checked, Plan};
 use crate::lists::report::Overlap;
 use crate::lists::stored::members::Known;
@@ -207,18 +207,12 @@ pub(super) fn find_repeats(
     Ok(overlap)
 }
 
-/// The batch under whose name a refused file is to be uploaded, if the remark asks for that.
-pub(crate) fn waiting_batch(remark: &Remark) -> Option<&str> {
-    let name = remark.text.strip_prefix("the list ")?.split(' ').next();
-    name.filter(|_| remark.code == remark_code::WAITS_IN_OTHER_BATCH)
-}
-
 fn still_waits(batch: &str, row: u32) -> Remark {
     remark!(
         remark_code::WAITS_IN_OTHER_BATCH,
         "the list {batch} is still waiting to send this text to most of these numbers on the same day, such as that of row {row}. Upload this file under that name, which adds its other rows. Only if it replaces that whole list, update that list instead, or cancel it first",
         "‘{batch}’ 명단에 이 번호 대부분({row}행 등)으로 같은 날 보낼 같은 내용이 아직 대기 중입니다. 이 파일을 그 이름으로 올리면 나머지 행만 추가됩니다. 그 명단 전체를 이 파일로 바꾸려는 경우에만 바뀐 내용을 반영하거나 그 명단을 먼저 취소해 주세요"
-    )
+    ).offering(Remedy::OtherList(batch.to_owned()))
 }
 
 /// What a message with a row's number and wording means for that row, from the least to the most.

@@ -62,11 +62,7 @@ impl Doubts {
     pub(crate) fn warnings(&self) -> impl Iterator<Item = Remark> {
         self.0.iter().map(|(doubt, (count, rows))| {
             let (code, english, korean) = doubt.words();
-            let remark = Remark {
-                code: code.to_owned(),
-                text: english.to_owned(),
-                korean: korean.to_owned(),
-            };
+            let remark = Remark::new(code, english.to_owned(), korean.to_owned());
             let first = Vec::from_iter(rows.iter().map(u32::to_string));
             naming_rows(&first, *count, &remark)
         })
@@ -79,6 +75,7 @@ fn naming_rows(first: &[String], count: usize, remark: &Remark) -> Remark {
         code,
         text: english,
         korean,
+        ..
     } = remark;
 
     let list = first.join(", ");
@@ -107,7 +104,7 @@ impl Plan<'_> {
 
         let first = || rows.iter().take(ROWS_NAMED);
         let numbers = Vec::from_iter(first().map(u32::to_string));
-        let Remark { code, text, korean } = naming_rows(&numbers, rows.len(), remark);
+        let named = naming_rows(&numbers, rows.len(), remark);
 
         let names = first().filter_map(|row| self.composer.sheet_row(&self.row(*row)).name);
         let names = Vec::from_iter(names).join(", ");
@@ -118,9 +115,9 @@ impl Plan<'_> {
         };
 
         Some(Remark {
-            code,
-            text: text + &names,
-            korean: korean + &names,
+            text: named.text + &names,
+            korean: named.korean + &names,
+            ..named
         })
     }
 

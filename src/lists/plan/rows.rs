@@ -4,7 +4,7 @@ use super::appointments::Place;
 use super::doubts::Doubt;
 use super::reading::{Skip, not_a_customer};
 use super::{Checked, Plan};
-use crate::base::text::remark::{Remark, remark};
+use crate::base::text::remark::{Remark, Remedy, remark};
 use crate::lists::options::schedule::Timing;
 use crate::lists::row::remark::RowRemark;
 use crate::lists::stored::members::Known;
@@ -300,7 +300,7 @@ impl Plan<'_> {
                 "COLLISION",
                 "row {row} has the same number and a different text or time. Remove one, or choose a key column that tells them apart",
                 "{row}행과 번호는 같고 내용이나 시각이 다릅니다. 한 행을 지우거나 구분 열을 지정해 주세요"
-            ),
+            ).offering(Remedy::KeyColumn),
             Some(_) => remark!(
                 "COLLISION",
                 "row {row} has the same number and key, and a different text or time. Remove one, or correct its key",

@@ -13,7 +13,7 @@ use crate::base::text::remark::{Remark, remark};
 use crate::base::{clock, kill};
 use crate::lists::apply::queue;
 use crate::lists::options::ListOptions;
-use crate::lists::options::error::ListError;
+use crate::lists::options::error::{ListError, explain, rows_need_class};
 use crate::lists::options::schedule::Common;
 use crate::lists::overlaps::compare_with_other_batches;
 use crate::lists::plan::update::Update;
@@ -32,6 +32,7 @@ use crate::lists::stored::identity::{Batch, is_too_old, too_old};
 use crate::lists::stored::{erased_conditions, memory};
 use crate::model::message::Class;
 use crate::model::recipient::Region;
+use crate::model::remark_code;
 use crate::operations::messages::actions::list_hold::is_stopped_since;
 use crate::operations::text::file::FileBytes;
 use crate::operations::upload_lock::{SENDING_IN_BULK, UPLOAD, Writing};
@@ -42,11 +43,22 @@ use crate::store::inbox::problems::uncovered;
 use crate::store::inbox::rules::names::Names;
 
 /// Checks a list without queueing anything.
-#[derive(Serialize, Deserialize)]
+#[derive(Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct PreviewList {
     pub(crate) file: FileBytes,
     pub(crate) options: ListOptions,
+}
+
+/// A preview for a person at a terminal, who can say whether the text is a notice.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct PreviewOrAsk(pub(crate) PreviewList);
+
+#[derive(Serialize, Deserialize)]
+pub(crate) enum Previewed {
+    Report(Box<ListReport>),
+    /// Why the upload depends on whether the text is a notice.
+    NeedsClass(String),
 }
 
 /// Queues the new rows of a previewed list. Repeating it is safe.
@@ -63,6 +75,26 @@ impl Request for PreviewList {
 
     fn answer(&self, operator: &Operator, who: &str) -> Result<ListReport, Refusal> {
         Ok(self.options.upload(operator, &self.file.0, None, who)?)
+    }
+}
+
+impl Request for PreviewOrAsk {
+    const NAME: &'static str = "preview_list_or_ask";
+    type Answer = Previewed;
+
+    fn answer(&self, operator: &Operator, who: &str) -> Result<Previewed, Refusal> {
+        let PreviewList { file, options } = &self.0;
+        match options.upload(operator, &file.0, None, who) {
+            Ok(report) if report.needs_class && report.is_stopped_by_rows() => {
+                Ok(Previewed::NeedsClass(rows_need_class()))
+            }
+            Err(ListError::Input(remark) | ListError::Conflict(remark))
+                if remark.code == remark_code::NEEDS_CLASS =>
+            {
+                Ok(Previewed::NeedsClass(explain(&remark)))
+            }
+            report => Ok(Previewed::Report(Box::new(report?))),
+        }
     }
 }
 
@@ -233,7 +265,19 @@ impl ListOptions {
                 let _ = operator.accept_unused(uncovered::key(&self.key()));
             }
         }
-        Ok(plan.report)
+
+        let mut report = plan.report;
+        if self.is_printed {
+            let rows = [
+                &mut report.problems,
+                &mut report.left_out,
+                &mut report.unreminded,
+            ];
+            for row in rows.into_iter().flatten() {
+                row.remark.text = explain(&row.remark);
+            }
+        }
+        Ok(report)
     }
 
     pub(crate) fn sheets(&self, file: &[u8], region: Region) -> Result<Vec<Sheet>, ListError> {

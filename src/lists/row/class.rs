@@ -6,7 +6,7 @@
 //! needs no such word.
 
 use super::compose::Composer;
-use crate::base::text::remark::{Remark, remark};
+use crate::base::text::remark::{Remark, Remedy, remark};
 use crate::lists::options::ListOptions;
 use crate::model::remark_code;
 use crate::store::outbox::batches::Definition;
@@ -106,7 +106,7 @@ fn check_consent_columns(composer: &Composer<'_>, is_running: bool) -> Result<()
             remark_code::CONSENT_COLUMN,
             "column {name} looks like a consent column. Select the values of {title} to send, or ignore the column{also}",
             "{name} 열은 수신 동의 여부로 보입니다. ‘{title}’에서 보낼 값을 고르거나, 이 열과 상관없이 보내기를 선택해 주세요"
-        )
+        ).offering(Remedy::IgnoreColumn)
     })
 }
 

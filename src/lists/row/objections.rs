@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use super::compose::Composer;
 use super::remark::RowRemark;
-use crate::base::text::remark::{Remark, remark};
+use crate::base::text::remark::{Remark, Remedy, remark};
 use crate::lists::options::key::RowKey;
 use crate::model::remark_code;
 use crate::spreadsheet::meaning::{Basis, Meaning, Objection, Topic};
@@ -241,17 +241,17 @@ impl Objections {
                 remark_code::REFUSES,
                 "the cell says that the customer wants no advertising. Leave such rows out with a condition, or say that this text is a notice",
                 "광고 수신을 거부한 고객으로 적혀 있습니다. 이 값을 보낼 대상에서 빼거나, 광고가 아니라면 ‘안내’를 선택해 주세요"
-            ),
+            ).offering(Remedy::Notice),
             Objection::Refusal => remark!(
                 remark_code::REFUSES,
                 "the cell says that the customer wants no messages. Leave such rows out with a condition, or ignore the column if it means something else",
                 "수신을 거부한 고객으로 적혀 있습니다. 이 값을 보낼 대상에서 빼거나, 다른 뜻의 열이라면 이 열과 상관없이 보내기를 선택해 주세요"
-            ),
+            ).offering(Remedy::IgnoreColumn),
             Objection::NoAdvertising => remark!(
                 remark_code::REFUSES,
                 "the cell says that the customer wants no advertising. Leave such rows out with a condition, or ignore the column if it means something else",
                 "광고 수신을 거부한 고객으로 적혀 있습니다. 이 값을 보낼 대상에서 빼거나, 다른 뜻의 열이라면 이 열과 상관없이 보내기를 선택해 주세요"
-            ),
+            ).offering(Remedy::IgnoreColumn),
             Objection::Void => remark!(
                 remark_code::MARKED_VOID,
                 "the cell says that the row is cancelled. Leave such rows out with a condition, or select this value if the message is meant for them. If the column means something else, ignore it",

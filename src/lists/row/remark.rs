@@ -51,11 +51,7 @@ impl RowRemark {
 
     pub(crate) fn from_reason(row: u32, reason: &str) -> Self {
         let Reason { code, detail } = Reason::parse(reason);
-        let remark = Remark {
-            code: code.as_str().to_owned(),
-            text: detail.to_owned(),
-            korean: String::new(),
-        };
+        let remark = Remark::new(code.as_str(), detail.to_owned(), String::new());
         Self::new(row, remark)
     }
 }

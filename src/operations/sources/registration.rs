@@ -32,9 +32,11 @@ pub(super) fn real_path(
 ) -> Result<String, Refusal> {
     let shown = path.display();
     let real = path.canonicalize().map_err(|error| match error.kind() {
-        std::io::ErrorKind::NotFound => Refusal::not_found(format!(
-            "{shown}: no such file. Start the application first, so that it creates its database"
-        )),
+        std::io::ErrorKind::NotFound => Refusal::in_field(
+            Kind::NotFound,
+            &shown.to_string(),
+            "no such file. Start the application first, so that it creates its database",
+        ),
         std::io::ErrorKind::PermissionDenied => with_advice(DbError::NotPermitted(path.to_owned())),
         _ => Refusal::new(Kind::Io, format!("{shown}: {error}")),
     })?;

@@ -99,7 +99,12 @@ impl<'a> Visit<'a> {
     }
 
     /// A remark as a sentence in the user's language.
-    pub(super) fn remark(&self, Remark { code, text, korean }: &Remark) -> String {
+    pub(super) fn remark(
+        &self,
+        Remark {
+            code, text, korean, ..
+        }: &Remark,
+    ) -> String {
         if !self.words.ko {
             sentence(text)
         } else if korean.is_empty() {

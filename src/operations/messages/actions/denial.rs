@@ -215,9 +215,5 @@ pub(super) fn unreadable(error: rusqlite::Error) -> Remark {
 }
 
 fn remark_of(code: &str, text: &str, korean: &str) -> Remark {
-    Remark {
-        code: code.into(),
-        text: text.into(),
-        korean: korean.into(),
-    }
+    Remark::new(code, text.into(), korean.into())
 }

@@ -198,11 +198,7 @@ impl Changed {
 
     /// Counts a refusal that the page never meets, and so has no Korean text.
     pub(super) fn refuse(&mut self, name: &str, text: String) {
-        let remark = Remark {
-            code: "REFUSED".into(),
-            korean: text.clone(),
-            text,
-        };
+        let remark = Remark::new("REFUSED", text.clone(), text);
         self.count(name, Outcome::Refused(remark));
     }
 

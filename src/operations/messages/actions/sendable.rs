@@ -110,11 +110,8 @@ pub(crate) fn check_sendable(
 
     if let Err(unfit) = check_content(record, &message, &record.settings_to_render(settings)) {
         let Reason { code, .. } = Reason::parse(&unfit.reason);
-        return Err(Remark {
-            code: code.as_str().into(),
-            text: advice(record, &unfit, operator),
-            korean: String::new(),
-        });
+        let text = advice(record, &unfit, operator);
+        return Err(Remark::new(code.as_str(), text, String::new()));
     }
     Ok(rerouted_to)
 }

@@ -170,7 +170,8 @@ impl Queue {
         page.undescribed = undescribed;
 
         if page.count() == 0 && page.next.is_none() && self.after.is_none() {
-            page.remarks.push(nothing_selected(&self.filter, &[]));
+            // First, where a command that knows better can skip it.
+            page.remarks.insert(0, nothing_selected(&self.filter, &[]));
             if let Some(why) = inbox::needs_adopt(&snapshot)? {
                 page.remarks.push(format!("{}. {MAY_MISS}.", why));
             }
@@ -292,11 +293,7 @@ fn recipient_key(operator: &Operator, message: &Message) -> String {
 }
 
 pub(crate) fn nothing_selected(filter: &Filter, fitting: &[Status]) -> String {
-    let only_trouble = Filter {
-        trouble: true,
-        ..Filter::default()
-    };
-    if fitting.is_empty() && *filter == only_trouble {
+    if fitting.is_empty() && filter.is_only_trouble() {
         return "No message needs attention.".into();
     }
 

@@ -34,7 +34,12 @@ pub(crate) fn with_prefix(inbox: &Connection, prefix: &str) -> Result<Vec<LeftOu
         Ok(LeftOutRow {
             key: row.lossy("dedup_key")?,
             row: sheet_rows::read(row)?,
-            remark: Remark { code, text, korean },
+            remark: Remark {
+                code,
+                text,
+                korean,
+                remedy: None,
+            },
             text: row.lossy("text")?,
             name_digest: row.get("name_digest")?,
         })

@@ -203,6 +203,15 @@ impl Filter {
             && self.due_by_ms.is_none()
     }
 
+    /// Whether it selects everything that needs attention.
+    pub(crate) fn is_only_trouble(&self) -> bool {
+        *self
+            == Self {
+                trouble: true,
+                ..Self::default()
+            }
+    }
+
     /// Whether a search includes other agents' messages, which needs a recipient or a key. The
     /// report does not count those, so its links to a list's messages omit them.
     pub(crate) fn is_specific(&self) -> bool {

@@ -5,7 +5,8 @@ use minijinja::value::{Serde, Value};
 use onceward_wire::Answer;
 
 use super::form::Answers;
-use crate::lists::{ListError, ListOptions, RowRemark, waiting_batch};
+use crate::base::text::remark::Remedy;
+use crate::lists::{ListError, ListOptions, RowRemark};
 use crate::model::remark_code;
 use crate::operations::messages::queries::list_origin::is_kept_by_job;
 use crate::operations::{Kind, Refusal};
@@ -216,7 +217,9 @@ impl Visit<'_> {
             ListError::TryAgain(_) | ListError::Other(_) => String::new(),
         };
         let waiting_list = match &error {
-            ListError::Conflict(remark) => waiting_batch(remark).map(str::to_owned),
+            ListError::Conflict(remark) if let Some(Remedy::OtherList(name)) = &remark.remedy => {
+                Some(name.clone())
+            }
             _ => None,
         };
         let waiting_list = match waiting_list {
