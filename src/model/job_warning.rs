@@ -32,6 +32,9 @@ pub(crate) fn explain(code: &str) -> String {
         super::remark_code::EXPIRES_UNSENT => {
             "some messages are not sent, because they expire before advertising is allowed again"
         }
+        "MAY_BE_SENT" => {
+            "some rows are on hold, because the server that had this list before may have sent them"
+        }
         "SENT_AT_ONCE" => "some reminders were overdue and were sent immediately",
         "QUIET_HOURS" => "some reminders were overdue and will be sent when quiet hours end",
         super::remark_code::MONTH_FIRST => {

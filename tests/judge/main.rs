@@ -44,6 +44,7 @@ mod templates;
 mod trials;
 mod two_classes;
 mod two_operators;
+mod two_servers;
 mod verdict;
 mod withdrawals;
 

@@ -190,7 +190,8 @@ fn an_upload_that_waits_yields_to_a_cancellation_of_its_list() {
     scope(|scope| {
         let waiting = scope.spawn(|| world.command(&confirmed));
         wait("it waits", || world.path("gate.reached").exists());
-        world.exits(0, &["cancel", "--batch=move", "--yes"]);
+        // The list does not exist yet, but the cancellation still stops its first upload.
+        world.exits(66, &["cancel", "--batch=move", "--yes"]);
         world.write("gate", "");
         let said = waiting.join().unwrap().unwrapped();
         assert!(said.contains("while the upload waited"), "{said}");

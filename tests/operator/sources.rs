@@ -209,7 +209,7 @@ fn drift_is_shown_checked_and_repaired(source: Source) {
     assert_eq!(source.status()["state"], "OK");
 }
 
-/// With an application's file, the batch is stored in `outbox.db`.
+/// Whatever the source, the batch is stored in `outbox.db`.
 fn a_batch_is_queued_once(source: Source) {
     let world = &source.world;
     let _agent = world.start();

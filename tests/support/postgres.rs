@@ -349,14 +349,6 @@ impl Server {
             .join("\n")
     }
 
-    /// Registers another agent, which seems to run and claims nothing.
-    pub fn add_peer(&self) {
-        self.sql(
-            "INSERT INTO onceward.agent (id, version, seen_at, told, compared)
-             VALUES ('web2:/state:1:shop', '', clock_timestamp() + interval '1 hour', 0, onceward.server_id())",
-        );
-    }
-
     /// How many rows stand so.
     pub fn count(&self, status: &str) -> u32 {
         let sql = format!("SELECT count(*) FROM onceward.outbox WHERE status = '{status}'");

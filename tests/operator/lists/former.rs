@@ -5,8 +5,7 @@ use serde_json::Value;
 use super::appointments::{Visit, key_of, messages, put_in_doubt, run, send, sheet, update};
 use super::reminders::wait_for_write_back;
 use super::{clinic, codes, json, says};
-use crate::postgres::Server;
-use crate::support::{World, wait};
+use crate::support::World;
 
 const OTHER: Visit<'_> = ("Ga", 2, "4 14:00");
 
@@ -440,33 +439,6 @@ fn the_preview_shows_that_a_missing_period_holds_a_new_row() {
     );
     let _agent = world.start();
     assert_eq!(messages(&world), ["Ga 14:00 HELD", "Jon 10:00 HELD"]);
-}
-
-#[test]
-#[ignore = "needs PostgreSQL"]
-fn a_respelled_name_undoes_neither_a_hold_nor_a_cancellation_in_a_shared_outbox() {
-    for action in ["hold", "cancel"] {
-        let server = Server::start();
-        server.add_peer();
-        let world = clinic(&Server::settings(server.port));
-        world.set_clock_off(0); // as the database's
-        let _agent = world.start();
-        let csv = sheet(&world, &[("Jon", 1, "4 10:00")]);
-        wait("the list is queued", || {
-            run(&world, &csv, &["--yes"]).code == 0
-        });
-        world.exits(
-            0,
-            &[action, &server.sql("SELECT dedup_key FROM onceward.outbox")],
-        );
-        let report = send(&world, &[("John", 1, "4 10:00")], &[]);
-        let expected = match action {
-            "hold" => "2 CONTRADICTED_SHARED",
-            _ => "2 CHANGED",
-        };
-        assert_eq!(super::desk::unsent(&report), expected);
-        assert_eq!(server.sql("SELECT count(*) FROM onceward.outbox"), "1");
-    }
 }
 
 #[test]

@@ -420,3 +420,43 @@ fn no_condition_sends_an_advertisement_to_a_plain_refusal() {
         );
     }
 }
+
+#[test]
+fn the_advised_options_follow_the_remedy_and_not_the_words_of_a_heading() {
+    let desk = Desk::new(false);
+    let advises = |csv: &str, flags: &str, options: &str| {
+        let said = desk
+            .write(csv)
+            .run("news", "News #{Name}", flags)
+            .unwrapped();
+        assert!(said.contains(options), "{said}");
+    };
+
+    advises(
+        CUSTOMERS,
+        "--notice",
+        "(--where 'COLUMN=VALUE' or --ignore-column COLUMN)",
+    );
+    let binding =
+        "Name,Phone,Marketing consent (do not ignore it)\nA,010-2000-0001,Y\nB,010-2000-0002,N\n";
+    advises(binding, "--advertising", "(--where 'COLUMN=VALUE')");
+
+    advises(
+        &with("Memo", "수신거부"),
+        "--notice",
+        "(--where 'COLUMN!=VALUE' or --ignore-column COLUMN)",
+    );
+    advises(
+        &with("Memo", "광고 수신거부"),
+        "",
+        "(--where 'COLUMN!=VALUE' or --notice)",
+    );
+    let twins = "Name,Phone\nA,010-2000-0001\nB,010-2000-0001\n";
+    advises(twins, "", "tells them apart (--key-column COLUMN)");
+
+    let json = desk.run("news", "News #{Name}", "--json").out;
+    assert!(
+        json.contains("COLLISION") && !json.contains("--key-column"),
+        "{json}"
+    );
+}

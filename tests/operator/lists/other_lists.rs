@@ -407,7 +407,26 @@ fn a_refusal_in_todays_sheet_holds_an_advertisement_that_waits_and_no_notice() {
 #[ignore = "needs PostgreSQL"]
 fn a_cancelled_row_holds_a_reminder_in_a_shared_outbox_too() {
     let (server, desk) = (crate::postgres::Server::start(), Desk::new(false));
-    server.add_peer();
+    let sheet = |status| visits(&[MONDAY[0], (2, "15 14:00", status)]).replace("2036", "2100");
+    desk.write(&sheet("Booked")).send("monday", REMIND, BOOKED);
+    super::shared::share(&desk.world, "monday", &server);
+    // That release has kept the definition in both databases, and the rows only in the shared one.
+    let moved = "SET value = json_set(value, '$.source', 'shop') WHERE key = 'batch:monday'";
+    for (database, sql) in [
+        ("inbox", format!("UPDATE meta {moved}; DELETE FROM inbox")),
+        (
+            "outbox",
+            format!(
+                "UPDATE outbox_meta {moved}; UPDATE outbox SET status = 'CANCELLED'; DELETE FROM outbox"
+            ),
+        ),
+    ] {
+        desk.world
+            .open(database)
+            .execute_batch(&sql)
+            .expect("moved");
+    }
+
     let source = crate::postgres::Server::settings(server.port);
     desk.world
         .configure(&format!("{}{source}", super::SETTINGS));
@@ -415,11 +434,8 @@ fn a_cancelled_row_holds_a_reminder_in_a_shared_outbox_too() {
     desk.listen();
     let _agent = desk.world.start();
     wait("it has reconciled", || {
-        server.sql("SELECT count(compared), onceward.all_known() FROM onceward.agent") == "2|t"
+        server.sql("SELECT count(compared), onceward.all_known() FROM onceward.agent") == "1|t"
     });
-    let sheet = |status| visits(&[MONDAY[0], (2, "15 14:00", status)]).replace("2036", "2100");
-
-    desk.write(&sheet("Booked")).send("monday", REMIND, BOOKED);
     desk.write(&sheet("Cancelled"))
         .send("tuesday", REMIND, BOOKED);
 

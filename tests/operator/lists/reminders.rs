@@ -5,7 +5,6 @@ use std::time::Duration;
 use serde_json::{Value, json};
 
 use super::{clinic, codes, json, says, xlsx};
-use crate::postgres::Server;
 use crate::support::{Done, World, rows_as_text, wait};
 
 const HOUR: Duration = Duration::from_secs(3_600);
@@ -751,33 +750,4 @@ fn names_are_wiped_with_their_texts() {
         world.ask("inbox", "SELECT group_concat(name) FROM sheet_row")
             == Some("Patient2".to_owned())
     });
-}
-
-#[test]
-#[ignore = "needs PostgreSQL"]
-fn a_shared_outbox_takes_times_but_no_update() {
-    let server = Server::start();
-    server.add_peer();
-    let world = clinic(&Server::settings(server.port));
-    let _agent = world.start();
-    let csv = sheet(&world, &[(1, 3)]);
-    wait("the list is queued", || {
-        upload(&world, &csv, &[&OPTIONS[..], &["--yes"]].concat()).code == 0
-    });
-    assert_eq!(
-        json(&upload(&world, &csv, &["--json"]))["known"]["waiting"],
-        1
-    );
-    says(
-        &upload(&world, &csv, &["--update", "--yes"]),
-        1,
-        "shared outbox",
-    );
-    world
-        .command(&["erase", "--to", "010-2000-0001", "--yes"])
-        .exited_with_one_of(&[0, 75]);
-    assert_eq!(
-        world.ask("inbox", "SELECT count(*) FROM sheet_row"),
-        Some(0)
-    );
 }
