@@ -322,3 +322,24 @@ fn alerts_agree_in_number_and_give_one_instruction() {
     assert!(!text.contains("--dry-run"), "{text}");
     assert!(text.contains("input no longer needs attention"), "{text}");
 }
+
+#[test]
+fn missing_settings_advise_a_restore_and_another_missing_file_does_not() {
+    const ADVICE: &str = "do not run `init`";
+    let world = World::new();
+    let send = ["send", "no-such.csv", "--batch=flu", "--text=Hi", "--yes"];
+    let trouble = || world.command(&["queue", "--trouble"]).text();
+
+    assert!(trouble().contains("No message needs attention"));
+    assert!(!world.exits(66, &send).contains(ADVICE));
+    assert!(
+        !trouble().contains("No message needs attention"),
+        "the refused input does"
+    );
+
+    std::fs::remove_file(world.path("onceward.toml")).expect("removed");
+    for command in ["status", "run", "check", "reload"] {
+        let said = world.command(&[command]).unwrapped();
+        assert_eq!(said.matches(ADVICE).count(), 1, "{said}");
+    }
+}

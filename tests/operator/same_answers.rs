@@ -124,7 +124,7 @@ fn cases(table: &'static str) -> impl Iterator<Item = Case> {
 
 /// Only commands ask these: `check` adds what it finds by itself, and `page` prints a link that
 /// works once.
-const COMMANDS_ALONE: [&str; 31] = [
+const COMMANDS_ALONE: [&str; 32] = [
     "forget_refusals",
     "find_in_other_sources",
     "opt_out_job",
@@ -134,6 +134,7 @@ const COMMANDS_ALONE: [&str; 31] = [
     "enqueue_job",
     "preview_job",
     "preview_list_job",
+    "preview_list_or_ask",
     "replace",
     "look_at_names",
     "send_job",

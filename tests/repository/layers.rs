@@ -296,7 +296,13 @@ const USERS_OF_LISTS: &[(&str, &[&str])] = &[
     ("cli/import", &["explain"]),
     (
         "web/ask",
-        &["ListBatches", "PreviewList", "SendList", "ShowBatch"],
+        &[
+            "ListBatches",
+            "PreviewList",
+            "PreviewOrAsk",
+            "SendList",
+            "ShowBatch",
+        ],
     ),
     ("web/page/words", &["DEFAULT_KIND", "SingleMessage"]),
     ("usage", &["ShowBatch"]),

@@ -412,14 +412,12 @@ fn a_cancelled_row_holds_a_reminder_in_a_shared_outbox_too() {
     super::shared::share(&desk.world, "monday", &server);
     // That release has kept the definition in both databases, and the rows only in the shared one.
     let moved = "SET value = json_set(value, '$.source', 'shop') WHERE key = 'batch:monday'";
+    let unguarded =
+        "INSERT INTO outbox_meta VALUES ('writing', ''); UPDATE outbox SET status = 'CANCELLED';
+                     DELETE FROM outbox; DELETE FROM outbox_meta WHERE key = 'writing'";
     for (database, sql) in [
         ("inbox", format!("UPDATE meta {moved}; DELETE FROM inbox")),
-        (
-            "outbox",
-            format!(
-                "UPDATE outbox_meta {moved}; UPDATE outbox SET status = 'CANCELLED'; DELETE FROM outbox"
-            ),
-        ),
+        ("outbox", format!("UPDATE outbox_meta {moved}; {unguarded}")),
     ] {
         desk.world
             .open(database)

@@ -128,7 +128,7 @@ pub(super) fn begin(
         return Ok(());
     };
 
-    // Another server may have started a list in a shared outbox.
+    // Another server may have started a list in a shared outbox, before 0.19.0.
     if changed.changed == 0 && batches::definition(&*operator.read()?, name(list))?.is_none() {
         return Ok(());
     }
@@ -150,7 +150,7 @@ pub(super) fn require_list(operator: &Operator, filter: &Filter) -> Result<(), R
         return Ok(());
     };
 
-    if batches::definition(&*operator.read()?, name(list))?.is_some() {
+    if batches::is_known(&*operator.read()?, list)? {
         return Ok(());
     }
     operator.require_list(name(list))

@@ -103,6 +103,15 @@ pub(crate) fn definition(inbox: &Connection, name: &str) -> rusqlite::Result<Opt
     meta(inbox, Meta::Batch.of(name))
 }
 
+/// Whether the inbox has the batch's definition, or any of its messages.
+pub(crate) fn is_known(inbox: &Connection, batch_key: &str) -> rusqlite::Result<bool> {
+    let sql = format!(
+        "SELECT 1 FROM meta WHERE key = ?1
+         UNION ALL SELECT 1 FROM inbox WHERE source IN ({SOURCES}) AND dedup_key > ?1 || ':' AND dedup_key < ?1 || ';'"
+    );
+    inbox.prepare_cached(&sql)?.exists([batch_key])
+}
+
 pub(crate) fn was_reassigned(inbox: &Connection, batch_key: &str) -> rusqlite::Result<bool> {
     Ok(meta(inbox, Meta::ReassignedList.of(batch_key))?.is_some())
 }
