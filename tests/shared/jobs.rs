@@ -283,7 +283,9 @@ fn an_outbox_that_is_too_old_for_jobs_serves_one_agent_and_not_two() {
     server.insert("order", 1);
     wait("it goes", || server.count("SENT") == 1);
 
-    server.add_peer();
+    server.sql(
+        "INSERT INTO onceward.agent (id, version, told, seen_at, compared) VALUES ('web2', '', 0, now(), onceward.server_id())",
+    );
     wait("it alerts", || {
         status(world).contains("too old to tell the other agents")
     });
