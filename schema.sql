@@ -616,7 +616,7 @@ CREATE TABLE sheet_row (
   due_ms    INTEGER NOT NULL,                 -- retention counts from here if the message never reaches this inbox
   appointment TEXT,                           -- the local time that the message reminds of, such as 2027-01-05T14:30:00; NULL if unknown
   former    TEXT,                             -- always NULL since format 23, which has the table mark
-  starts_held INTEGER NOT NULL DEFAULT 0,     -- 1: the message is put on hold when it is ingested
+  starts_held INTEGER NOT NULL DEFAULT 0,     -- holds from its ingest. Bit 1: an earlier message was stopped. Bit 2: a lost server may have sent it
   name_digest INTEGER,                        -- a reminder's name and key cell under the batch's secret; NULL if unknown
   key_digest INTEGER,
   statuses  BLOB,                             -- short digests of the cells that may be its status

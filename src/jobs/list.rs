@@ -21,7 +21,6 @@ use crate::store::inbox::identity::missing;
 use crate::store::inbox::jobs::{self, Digest};
 use crate::store::inbox::problems::unused;
 use crate::store::inbox::record::list_keys;
-use crate::store::outbox::OWN;
 
 /// For this long after `adopt --accounted`, an unknown job may be one that the restore has lost.
 const LOST_JOB_MS: i64 = 30 * 86_400_000;
@@ -223,7 +222,7 @@ fn is_misread(file: &[u8], sheets: &[Sheet]) -> bool {
 /// Whether this first run may repeat one that a recent restore has lost. `adopt --accounted` waits
 /// for the jobs that the backup has, and cannot know a newer one.
 fn may_repeat_lost_run(run: &Run<'_>, report: &ListReport) -> Result<bool, Refusal> {
-    if run.job.last_success_ms().is_some() || report.source != OWN || !report.changes_messages() {
+    if run.job.last_success_ms().is_some() || !report.changes_messages() {
         return Ok(false);
     }
 

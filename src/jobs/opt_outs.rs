@@ -153,11 +153,9 @@ impl OptOutJob {
             report.ended = difference.ending();
         }
 
-        if !imports.is_empty() {
-            let mut seen = HashSet::new();
-            report.warnings = warnings;
-            report.warnings.retain(|one| seen.insert(one.clone()));
-        }
+        let mut seen = HashSet::new();
+        report.warnings = warnings;
+        report.warnings.retain(|one| seen.insert(one.clone()));
         if !imports.is_empty() && !self.dry_run {
             refusals::note(operator, name, &scope)?;
             for import in imports {
@@ -193,7 +191,7 @@ impl OptOutJob {
             let mut import = ImportOptOuts {
                 recipients,
                 covers,
-                note: self.note.clone(),
+                note: None,
                 dry_run: false,
             };
 

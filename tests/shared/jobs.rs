@@ -192,7 +192,7 @@ fn a_job_that_its_server_has_removed_is_awaited_until_its_refusals_are_given_up(
 
 #[test]
 #[ignore = "needs PostgreSQL"]
-fn a_run_with_a_narrower_scope_does_not_end_the_wait() {
+fn a_run_with_a_narrower_scope_does_not_end_the_wait_even_after_a_reassignment() {
     let server = Server::start();
     let worlds = servers(&server, 2);
 
@@ -200,11 +200,17 @@ fn a_run_with_a_narrower_scope_does_not_end_the_wait() {
     run_job(&worlds[0], "");
     let _second = worlds[1].start();
     wait("it knows the job", || status(&worlds[1]).contains(MISSING));
+    let first = worlds[0].start();
+    wait("both are registered", || {
+        server.sql("SELECT count(*) FROM onceward.agent") == "2"
+    });
+    first.stop();
+    reassign(&server, &worlds[1], &agent_id(&worlds[0]));
     queue(&server, "notice", "TRANSACTIONAL");
     two_wait_for(&worlds[1], "another server has");
 
     run_job(&worlds[1], "ADVERTISING");
-    worlds[1].skip(Duration::from_secs(3));
+    wait("both rows are there", || published(&server) == "2");
     assert!(status(&worlds[1]).contains(MISSING));
     two_wait_for(&worlds[1], "another server has");
 

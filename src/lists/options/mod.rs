@@ -172,7 +172,7 @@ impl ListOptions {
             batch: batch.name,
             template: batch.template,
             at: if has_row_times { batch.at } else { None },
-            update: has_row_times && batch.source == crate::store::outbox::OWN,
+            update: has_row_times,
             key_columns,
             expires: expires.filter(|text| [SENDING_DAY, NO_DEADLINE].contains(&text.as_str())),
             advertising: batch.is_advertising,

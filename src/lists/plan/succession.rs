@@ -15,7 +15,8 @@ impl Plan<'_> {
     }
 
     fn was_due(&self, row: &Checked, GivenUp { list, at_ms }: &GivenUp) -> bool {
-        if let Some(appointment) = row.appointment {
+        let had_row_times = !list.written.at_columns.is_empty();
+        if had_row_times && let Some(appointment) = row.appointment {
             // The old list may have had an earlier lead time.
             let old = Calendar {
                 batch: list,
@@ -23,17 +24,17 @@ impl Plan<'_> {
             };
             return old.first_due_ms(appointment, row.timing) < *at_ms;
         }
-        if self.composer.row_times.is_some() {
+        if had_row_times && self.composer.row_times.is_some() {
             return row.timing.not_before_ms < *at_ms;
         }
 
-        // A row without a time of its own was due when its old list was, or at once. That must not
-        // hold every later row: a job prints the old ones in its first run, and under another name, a
-        // text counts as repeated only for a day.
-        let due_ms = row
-            .timing
-            .not_before_ms
-            .min(list.not_before_ms.unwrap_or(0));
+        // Any other row was due when its old list was, or at once. An update replaces that time, so
+        // it counts only after one upload, which makes two revisions.
+        let list_ms = list.not_before_ms.filter(|_| list.revision <= 2);
+        let due_ms = row.timing.not_before_ms.min(list_ms.unwrap_or(0));
+
+        // That must not hold every later row: a job prints the old ones in its first run, and under
+        // another name, a text counts as repeated only for a day.
         let may_be_old = if self.options.is_job {
             self.members.is_empty()
         } else {

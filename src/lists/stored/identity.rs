@@ -76,9 +76,9 @@ impl Batch {
             }
         }
 
-        local.retain(|batch| batch.name == name.as_str());
         shared.retain(|batch| batch.name == name.as_str());
-        let stored = local.into_iter().max_by_key(|batch| batch.revision);
+        let named = local.iter().filter(|batch| batch.name == name.as_str());
+        let stored = named.max_by_key(|batch| batch.revision).cloned();
         if let Some(stored) = &stored {
             owners.allow(&*operator.read()?, stored)?;
         }
@@ -86,7 +86,7 @@ impl Batch {
 
         let is_new = stored.is_none();
         if is_new {
-            owners.allow_new(&*operator.read()?)?;
+            owners.allow_new(&*operator.read()?, &local)?;
         }
         let mut definition = match stored {
             Some(stored) => stored,

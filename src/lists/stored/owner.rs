@@ -47,11 +47,17 @@ impl Owners {
         Ok(false)
     }
 
-    /// Fails if another agent takes the new lists.
-    pub(super) fn allow_new(&self, inbox: &Connection) -> Result<(), ListError> {
+    /// Fails if another agent takes the new lists. A rebuilt inbox has forgotten its former id, but the
+    /// `local` lists still have it.
+    pub(super) fn allow_new(
+        &self,
+        inbox: &Connection,
+        local: &[Definition],
+    ) -> Result<(), ListError> {
         for (source, owner) in &self.0 {
             if let Some(agent) = &owner.agent
                 && !is_this_agent(inbox, agent)?
+                && local.iter().all(|list| list.agent != owner.agent)
             {
                 return Err(ListError::Conflict(other_owner(source, agent)));
             }
@@ -66,7 +72,8 @@ impl Owners {
                 return Err(ListError::Conflict(remark!(
                     "REASSIGNED",
                     "this server was unregistered with `source reassign`, so another one may send this list now. Upload the file, or run \
-                     the job, there. If no other server has taken it over, cancel the list here, and use a new name",
+                     the job, there. If no other server has taken it over, cancel the list here, and use a new name. A restored server \
+                     takes its lists back if you repeat that command on it",
                     "이 서버가 등록 해제된 적이 있어 이 명단은 다른 서버가 보내고 있을 수 있습니다. 그 서버에서 파일을 올려 주세요. \
                      이어받은 서버가 없다면 이 명단을 취소하고 새 이름으로 올려 주세요"
                 )));

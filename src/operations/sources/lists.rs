@@ -33,16 +33,21 @@ pub(super) fn reassign(
             owner.agent = is_heir.then(|| this.clone());
         }
 
+        let is_only_owner = owner.agent.as_ref().is_none_or(|agent| *agent == this);
         for list in lists.iter().filter(|list| list.source == OWN) {
             let is_lost = match owner.agent_of(list) {
                 Some(agent) => agent == from,
                 None => list.host == host_of(from),
             };
-            if !is_lost || owner.has_given_up(list) {
+            // An earlier reassignment may have given it up. Its name is then still unused, because a
+            // successor's definition would have replaced this one.
+            let is_kept = is_heir || local.contains(&list.secret);
+            if !is_lost || owner.has_given_up(list) && !(is_kept && is_only_owner) {
                 continue;
             }
 
-            if is_heir || local.contains(&list.secret) {
+            if is_kept {
+                owner.given_up.retain(|one| one.list.secret != list.secret);
                 owner.heirs.insert(list.secret.clone(), this.clone());
             } else {
                 given_up.push(list);
@@ -86,7 +91,8 @@ impl Operator {
             match lists.into_iter().find(is_meant) {
                 Some(Definition { source, host, .. }) if source == OWN => {
                     return Err(Refusal::not_found(format!(
-                        "this server does not have the list {name}, which was started on the server {host}. Repeat this there"
+                        "this server does not have the list {name}, which was started on the server {host}. Repeat this there, \
+                         unless that server is gone"
                     )));
                 }
                 Some(_) => return Ok(()),

@@ -12,7 +12,7 @@
 //!   uploads.
 //!
 //! An agent that was restored from the lost one's backup has those lists. If that *heir* runs
-//! `source reassign`, it keeps them.
+//! `source reassign`, it keeps them, or takes them back while no other agent is the owner.
 
 use std::collections::BTreeMap;
 

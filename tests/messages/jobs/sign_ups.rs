@@ -166,12 +166,21 @@ fn a_list_that_a_person_uploads_does_not_wait() {
 }
 
 #[test]
-fn a_jobs_list_waits() {
-    let (world, _agent, file) = shop_with_list();
-    let job = ["--job=sale", "--overdue=15m", "--", "/bin/cat", &file];
-    world.exits(0, &[&SALE[..], &job].concat());
+fn a_jobs_list_waits_even_while_its_first_run_lasts() {
+    let (world, agent, file) = shop_with_list();
+    agent.stop();
+    let gate = format!("job-before-record:{}", world.path("go").display());
+    world.write("go", "");
+    let _agent = world.start_with(&[("WAIT_AT", &gate)]);
+    run(&world, &JOB);
+    std::fs::remove_file(world.path("go")).unwrap();
+
+    let job = ["--job=weekly", "--overdue=15m", "--", "/bin/cat", &file];
+    let mut upload = world.spawn(world.program(&[&SALE[..], &job].concat()));
     let waiting = "SELECT count(*) FROM inbox WHERE reason GLOB 'JOB_WAIT:*'";
     wait("both wait", || world.ask("inbox", waiting) == Some(2));
+    world.write("go", "");
+    assert!(upload.wait_for_end().success());
 
     read(&world, [(1, "Y"), (2, "N")]);
     wait("one goes", || {

@@ -276,3 +276,57 @@ fn the_only_agent_holds_the_rows_of_its_own_list_that_a_restore_has_lost() {
     assert!(!reassign(&world, &former_id, &server).contains("lists"));
     assert!(is_queued());
 }
+
+#[test]
+#[ignore = "needs PostgreSQL"]
+fn an_update_with_a_later_time_does_not_hide_from_a_successor_that_rows_have_gone() {
+    let (server, worlds) = (Server::start(), [clinic(""), clinic("")]);
+    let [lost_agent, _agent] = start_both(&worlds, &server);
+    let [lost, successor] = &worlds;
+    send(lost, &patients(0..3), &[]);
+    wait("it is sent", || lost.count("SENT") == 3);
+    send(lost, &patients(0..4), &["--update", "--at=2h"]);
+    lost_agent.kill();
+
+    reassign(successor, &id_of(lost), &server);
+    send(successor, &patients(0..4), &["--at=2h"]);
+    wait_for_states(successor, "flu", "HELD HELD HELD HELD");
+}
+
+#[test]
+#[ignore = "needs PostgreSQL"]
+fn a_restored_server_takes_back_the_lists_that_another_has_given_up() {
+    let (server, worlds) = (Server::start(), [clinic(""), clinic("")]);
+    let [agent, _agent] = start_both(&worlds, &server);
+    let [world, other] = &worlds;
+    let (former_id, backup) = (id_of(world), world.path("backup").display().to_string());
+    run_job(world, &[(1, 9)]).exited(0);
+    world.exits(0, &["backup", &backup]);
+    agent.kill();
+    reassign(other, &former_id, &server);
+
+    world.lose_disk();
+    world.exits(0, &["restore", &backup]);
+    let _agent = world.start();
+    world.exits(0, &["adopt", "--yes"]);
+    says(&run_job(world, &[(1, 9)]), 1, "repeat that command");
+
+    reassign(world, &former_id, &server);
+    run_job(world, &[(1, 9)]).exited(0);
+    says(&run_job(other, &[(1, 9)]), 1, "started separately");
+}
+
+#[test]
+#[ignore = "needs PostgreSQL"]
+fn the_only_agent_still_takes_lists_after_its_inbox_is_rebuilt() {
+    let (server, world) = (Server::start(), clinic(""));
+    let agent = join(&world, &server);
+    send(&world, &patients(0..3), &["--at=2h"]);
+    agent.stop();
+    std::fs::remove_file(world.database("inbox")).unwrap();
+    world.exits(0, &["init"]);
+
+    let _agent = world.start();
+    world.exits(0, &["adopt", "--yes"]);
+    upload_as(&world, "closed", &["--text=Closed today", "--yes"]).exited(0);
+}

@@ -1,24 +1,45 @@
 //! Holds the lists that `source reassign` has taken from this agent, because another server may send
 //! to their customers now. See `src/store/outbox/list_owner.rs`.
 
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
 use super::ask;
 use crate::engine::relay::{Link, RelayError};
 use crate::store::inbox;
 use crate::store::outbox::batches::Definition;
 
-pub(super) fn follow(link: &mut Link) -> Result<(), RelayError> {
-    let owner = ask(link, |store, _| store.list_owner())?;
-    if owner.given_up.is_empty() && owner.heirs.is_empty() {
-        return Ok(());
-    }
+/// A reassignment needs a longer silence than this, so an agent that returns from one looks at once.
+const EVERY: Duration = Duration::from_secs(5);
 
-    for list in Definition::parse_all(&inbox::lists::batches::definitions(&link.inbox)?) {
-        let key = list.key();
-        if owner.has_taken(&link.inbox, &list)?
-            && !inbox::lists::batches::was_reassigned(&link.inbox, &key)?
-        {
-            link.write(move |turn| turn.hold_reassigned_list(&key))?;
+#[derive(Default)]
+pub(super) struct Follower {
+    next: Option<Instant>,
+    /// The number of lists that were given up, and the heirs, when all lists were last compared.
+    seen: (usize, BTreeMap<String, String>),
+}
+
+impl Follower {
+    pub(super) fn follow(&mut self, link: &mut Link, now: Instant) -> Result<(), RelayError> {
+        if self.next.is_some_and(|next| now < next) {
+            return Ok(());
         }
+
+        let owner = ask(link, |store, _| store.list_owner())?;
+        let current = (owner.given_up.len(), owner.heirs.clone());
+        if current != self.seen {
+            for list in Definition::parse_all(&inbox::lists::batches::definitions(&link.inbox)?) {
+                let key = list.key();
+                if owner.has_taken(&link.inbox, &list)?
+                    && !inbox::lists::batches::was_reassigned(&link.inbox, &key)?
+                {
+                    link.write(move |turn| turn.hold_reassigned_list(&key))?;
+                }
+            }
+        }
+
+        self.seen = current;
+        self.next = Some(now + EVERY);
+        Ok(())
     }
-    Ok(())
 }

@@ -41,8 +41,6 @@ use crate::store::outbox::{Look, Row};
 const REFILL: Duration = Duration::from_millis(10);
 /// Poll interval for pauses, reports and new local opt-outs.
 const FOLLOW_EVERY: Duration = Duration::from_millis(400);
-/// Poll interval for lists that a reassignment has taken from this agent.
-const LISTS_EVERY: Duration = Duration::from_secs(5);
 /// How long this agent waits after reconciling, so that the other agents notice it and reduce their
 /// share of the rate limits.
 const NOTICE: Duration = Duration::from_millis(600);
@@ -55,7 +53,7 @@ pub(super) struct Membership {
     /// `None` if this agent was unreconciled then, or has begun to reconcile again.
     agents: Option<u32>,
     next_follow: Option<Instant>,
-    next_lists: Option<Instant>,
+    lists: lists::Follower,
     published_jobs: jobs::Published,
     /// Messages that the outbox has confirmed as this agent's, but that stay blocked until the
     /// inbox records the confirmation.
@@ -139,7 +137,7 @@ impl Membership {
         // The read of the pauses lets sending begin, so the jobs must be known by then. Their failure
         // must not keep a pause from being read.
         let followed = jobs::follow(link);
-        let followed_lists = self.follow_lists(link, now);
+        let followed_lists = self.lists.follow(link, now);
         pause::follow(link)?;
         followed?;
         followed_lists?;
@@ -161,15 +159,6 @@ impl Membership {
         } else {
             Some(now + FOLLOW_EVERY)
         };
-        Ok(())
-    }
-
-    /// A reassignment needs a longer silence than the interval, so an agent that returns from one looks at once.
-    fn follow_lists(&mut self, link: &mut Link, now: Instant) -> Result<(), RelayError> {
-        if self.next_lists.is_none_or(|next| next <= now) {
-            lists::follow(link)?;
-            self.next_lists = Some(now + LISTS_EVERY);
-        }
         Ok(())
     }
 

@@ -126,7 +126,7 @@ fn has_line(inbox: &Connection, job: &Job, message: &Message) -> Result<bool> {
     Ok(names.is_empty() || names.contains(&job.name))
 }
 
-pub(super) fn has_row(inbox: &Connection, job: &Job, message: &Message) -> Result<bool> {
+fn has_row(inbox: &Connection, job: &Job, message: &Message) -> Result<bool> {
     let batch = super::setup(inbox, &job.name)?.batch;
     let name = batch.as_ref().unwrap_or(&job.name);
     let prefix = format!("{}{name}:", list_keys::PREFIX);

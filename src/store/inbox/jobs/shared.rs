@@ -26,7 +26,7 @@ pub(crate) struct SharedJob {
     #[serde(rename = "unshared")]
     pub(crate) scopes: Vec<OptOut>,
     pub(crate) has_refusals: bool,
-    /// Only for this agent's own job: whether a run has succeeded.
+    /// Only for this agent's own job: whether a run has succeeded. It then has that run's one scope.
     #[serde(skip)]
     pub(crate) has_run: bool,
     /// Only for another agent's job: the outbox's epoch in which it was last read.

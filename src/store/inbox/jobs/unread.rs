@@ -3,8 +3,7 @@
 
 use rusqlite::Result;
 
-use super::first_run::{has_row, is_in_scope};
-use super::{Job, SEND};
+use super::first_run::is_in_scope;
 use crate::config::Settings;
 use crate::model::message::{Class, Message};
 use crate::model::reason::ReasonCode;
@@ -33,8 +32,7 @@ pub(crate) fn wait(
         return Ok(None);
     }
 
-    let jobs = super::all(turn)?;
-    for job in jobs.iter().filter(|job| job.command == super::SUPPRESS) {
+    for job in super::of_opt_outs(turn)? {
         let since_ms = turn.taken_at_ms(id)?;
         // A clock that was set back must not prolong the wait without a limit.
         let is_overdue = (now_ms - since_ms).abs() >= job.overdue_ms;
@@ -45,7 +43,7 @@ pub(crate) fn wait(
         let name = &job.name;
         let scope = super::setup(turn, name)?.scope;
         let scopes = vec![scope.unwrap_or_else(OptOut::advertising)];
-        if !is_in_scope(turn, settings, message, scopes)? || is_uploaded(turn, &jobs, message)? {
+        if !is_in_scope(turn, settings, message, scopes)? || is_uploaded(turn, message)? {
             continue;
         }
 
@@ -63,15 +61,14 @@ pub(crate) fn wait(
 }
 
 /// Whether the message is a row of a list that a person has uploaded, and whose preview she has seen.
-fn is_uploaded(turn: &Turn<'_>, jobs: &[Job], message: &Message) -> Result<bool> {
-    if !message.dedup_key.starts_with(list_keys::PREFIX) {
+fn is_uploaded(turn: &Turn<'_>, message: &Message) -> Result<bool> {
+    let Some(list) = list_keys::list_key(&message.dedup_key) else {
         return Ok(false);
-    }
-
-    for job in jobs.iter().filter(|job| job.command == SEND) {
-        if has_row(turn, job, message)? {
-            return Ok(false);
-        }
-    }
-    Ok(true)
+    };
+    let is_from_job = turn
+        .prepare_cached(
+            "SELECT 1 FROM meta WHERE key = ?1 AND json_valid(value) AND value ->> 'is_from_job'",
+        )?
+        .exists([list])?;
+    Ok(!is_from_job)
 }

@@ -2,8 +2,8 @@
 //! agent's progress that every release can write, and whose other rows older agents ignore.
 //!
 //! The row's `agent` is the agent's id, a space and a [`Name`]. An agent of 0.18.0 reads that too, and
-//! then sends nothing in the job's scope. It reads only the rows of registered agents, so `source reassign`
-//! passes a lost agent's rows on to another. A space after the opening brace marks those.
+//! then sends nothing in the job's scope. That release reads only the rows of registered agents, so
+//! `source reassign` passes a lost agent's rows on to another. A space after the opening brace marks those.
 
 use serde::{Deserialize, Serialize};
 use tokio_postgres::types::Type;
@@ -64,11 +64,13 @@ pub(super) fn publish_jobs(
         serde_json::json!(name).to_string()
     }));
 
-    // A job that has run here takes the place of a lost agent's.
+    // A job that has run here takes the place of a lost agent's, unless its scope is narrower.
     let mut replaced = Vec::new();
     for (key, lost) in rows(server, this)? {
-        let has_run = jobs.iter().any(|job| job.has_run && job.name == lost.name);
-        if has_run && key.starts_with(&format!("{this} {{")) {
+        let own = jobs.iter().find(|job| job.has_run && job.name == lost.name);
+        let is_covered = |scope| own.is_some_and(|job| job.scopes[0].includes(scope));
+        if lost.scopes_or_default().iter().all(is_covered) && key.starts_with(&format!("{this} {{"))
+        {
             replaced.push(key);
         }
     }
