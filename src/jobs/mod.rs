@@ -129,8 +129,8 @@ impl RemoveJob {
         let awaited = awaited_refusals(&*operator.read()?)?;
         let cause = if is_missing {
             format!(
-                "Another server has the job {name}, and messages wait on each server that has not run it. This gives up its refusals \
-                 there, until that server runs the job or starts again."
+                "Another server has the job {name}, and messages wait on each server that has not run it. This ends that wait on all of \
+                 them. It begins again if the other server runs the job, or starts while it has the job or its refusals."
             )
         } else if awaited.iter().any(|(job, _)| job == name) {
             format!(

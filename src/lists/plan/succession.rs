@@ -33,12 +33,13 @@ impl Plan<'_> {
         let list_ms = list.not_before_ms.filter(|_| list.revision <= 2);
         let due_ms = row.timing.not_before_ms.min(list_ms.unwrap_or(0));
 
-        // That must not hold every later row: a job prints the old ones in its first run, and under
-        // another name, a text counts as repeated only for a day.
+        // That must not hold every later row. Under another name, a text counts as repeated only for a
+        // day, and a job prints its old rows in its first runs.
+        let is_recent = self.now_ms < at_ms + DAY_MS;
         let may_be_old = if self.options.is_job {
-            self.members.is_empty()
+            is_recent || self.members.is_empty()
         } else {
-            list.name == self.calendar.batch.name || self.now_ms < at_ms + DAY_MS
+            is_recent || list.name == self.calendar.batch.name
         };
         due_ms < *at_ms && may_be_old
     }

@@ -107,7 +107,7 @@ fn other_owner(source: &str, agent: &str) -> Remark {
     let (host, id) = (host_of(agent), shell::quoted(agent));
     remark!(
         "OTHER_SERVER",
-        "the server {host} takes all new lists, so that none is sent twice. Upload the file there. If that server is lost or removed, \
+        "the server {host} takes all new lists, so that none is sent twice. Upload the file, or run the job, there instead. If that server is lost or removed, \
          first run `onceward source reassign {source} --from {id}`",
         "같은 명단이 두 번 발송되지 않도록 새 명단은 모두 {host} 서버에서 받습니다. 그 서버에서 파일을 올려 주세요. \
          그 서버를 쓸 수 없다면 서버 담당자에게 알려 주세요"

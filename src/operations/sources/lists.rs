@@ -54,6 +54,7 @@ pub(super) fn reassign(
                 // An erasure would not find a condition here.
                 let mut list = list.clone();
                 list.written.conditions.clear();
+                let at_ms = at_ms.max(owner.sent_ahead_ms + 1);
                 owner.given_up.push(GivenUp { list, at_ms });
             }
         }
@@ -72,8 +73,8 @@ pub(super) fn reassign(
         format!("{} (last message due {time})", list.name)
     }));
     Ok(format!(
-        " Its lists do not move, and these may not have finished: {}. Upload them, or run their jobs, on the server that is to take \
-         lists from now on. Rows that were due until now are held there, because they may have been sent.",
+        " Its lists do not move, and these may not have finished: {}. Upload those that are still wanted, or run their jobs, on the \
+         server that is to take lists from now on. No hold or cancellation moves, not even that of a whole list. Rows that were due until now are held there, because they may have been sent.",
         names.join(", ")
     ))
 }

@@ -91,7 +91,7 @@ impl Survey<'_> {
         let headline = format!("Job {name:?} must run on this server too");
         self.add(JobFailed, Warning, name, headline)
             .because("another server has that job of opt-outs, and servers do not share refusals. The messages in its scope wait until it has run here, with the same class, channel and dest")
-            .advise(format!("Copy its file from that server, and start its timer. If the job is retired, run `onceward source remove --job {name}`"));
+            .advise(format!("Install and run that job here too, or if it is retired, run `onceward source remove --job {name}`"));
     }
 
     /// Whether the job is a SQL file, which the packaged units run.

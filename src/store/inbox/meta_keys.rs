@@ -93,6 +93,8 @@ keys! {
     ListHold = "hold of " => Newer,
     /// A list that was put on hold because `source reassign` has taken it from this agent.
     ReassignedList = "reassigned " => Union,
+    /// See `schedule::sent_ahead_ms`.
+    ListsSentAhead = "lists sent ahead" => Highest,
     /// What a job's last success has worked with: see `jobs::Setup`.
     JobSetup = "setup of job " => Union,
     /// Some message may be waiting for this job's next run.

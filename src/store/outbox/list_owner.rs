@@ -30,12 +30,14 @@ pub(crate) struct ListOwner {
     pub(crate) given_up: Vec<GivenUp>,
     /// The agent that has each inherited list now, by the list's secret.
     pub(crate) heirs: BTreeMap<String, String>,
+    /// Rows that were planned up to this time may have gone early, because a person has brought one forward.
+    pub(crate) sent_ahead_ms: i64,
 }
 
 #[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct GivenUp {
     pub(crate) list: Definition,
-    /// The time of the move. Its agent may have sent whatever was due earlier.
+    /// The time of the move, or a later `sent_ahead_ms`. Its agent may have sent whatever was due earlier.
     pub(crate) at_ms: i64,
 }
 

@@ -178,12 +178,17 @@ fn a_successor_runs_the_same_job_and_holds_what_was_due_before_the_move() {
     let lost_agent = join(lost, &server);
     wait_for_states(lost, "visits", "SENT HELD");
     wait_for_states(lost, "later", "HELD HELD HELD");
+    let doubted = "SELECT count(*) FROM inbox WHERE reason GLOB 'MAY_BE_SENT:*Cancel it here*'";
+    assert_eq!(lost.rows("inbox", doubted), "4");
     says(&run_job(lost, &visits), 1, "was unregistered");
     says(
         &upload_as(lost, "own", &["--text=Hi"]),
         1,
         "takes all new lists",
     );
+    let note = "--operator-hold=this server was reassigned, and another one may send this list. Cancel it here";
+    let _ = lost.command(&["release", "--batch=later", note, "--yes"]);
+    assert_eq!(lost.rows("inbox", doubted), "4");
     lost.exits(0, &["release", "--batch=later", "--yes"]);
     lost_agent.stop();
     let _lost_agent = join(lost, &server);
@@ -329,4 +334,35 @@ fn the_only_agent_still_takes_lists_after_its_inbox_is_rebuilt() {
     let _agent = world.start();
     world.exits(0, &["adopt", "--yes"]);
     upload_as(&world, "closed", &["--text=Closed today", "--yes"]).exited(0);
+}
+
+#[test]
+#[ignore = "needs PostgreSQL"]
+fn a_successor_holds_rows_that_have_gone_early_and_a_jobs_old_rows_in_its_second_run() {
+    let (server, worlds) = (Server::start(), [clinic(""), clinic("")]);
+    let [lost_agent, _agent] = start_both(&worlds, &server);
+    let [lost, successor] = &worlds;
+    let run_news = |world: &World, rows| {
+        world.write("news.csv", &patients(rows));
+        let file = world.path("news.csv").display().to_string();
+        let job = "send --batch=news --text=News --yes --job=news --overdue=30d -- cat";
+        world.exits(0, &[&Vec::from_iter(job.split(' '))[..], &[&file]].concat());
+    };
+    let later = ["--text=Closed", "--at=3h", "--yes"];
+
+    run_news(lost, 0..3);
+    upload_as(lost, "later", &later).exited(0);
+    lost.exits(0, &["release", "--batch=later", "--now", "--yes"]);
+    let is_told = "SELECT content LIKE '%\"sent_ahead_ms\":0%' FROM onceward.outbox_key WHERE dedup_key = 'batch:'";
+    wait("all have gone, and the outbox knows", || {
+        lost.count("SENT") == 6 && server.sql(is_told) == "f"
+    });
+    lost_agent.kill();
+    reassign(successor, &id_of(lost), &server);
+
+    upload_as(successor, "later", &later).exited(0);
+    wait_for_states(successor, "later", "HELD HELD HELD");
+    run_news(successor, 0..1);
+    run_news(successor, 0..3);
+    wait_for_states(successor, "news", "HELD HELD HELD");
 }

@@ -219,7 +219,7 @@ impl Turn<'_> {
     }
 
     /// The status and the reason of a message that waits.
-    fn if_waiting(&self, id: i64) -> rusqlite::Result<Option<(Status, Option<String>)>> {
+    pub(super) fn if_waiting(&self, id: i64) -> rusqlite::Result<Option<(Status, Option<String>)>> {
         self.prepare_cached("SELECT status, reason FROM inbox WHERE id = ?1 AND status IN ('PENDING', 'HELD', 'PARKED')")?
             .query_row([id], |row| Ok((row.lossy(0)?, row.lossy(1)?)))
             .optional()

@@ -166,10 +166,18 @@ impl Turn<'_> {
 
     /// Holds a list that another server may send now, and records that, so that a person's release lasts.
     pub(crate) fn hold_reassigned_list(&self, batch_key: &str) -> rusqlite::Result<()> {
-        let note = "this server was reassigned, so another one may send this list";
+        // The list's own hold stops the rows that are not ingested yet.
+        let note = "this server was reassigned, and another one may send this list. Cancel it here";
         let by = By::new("agent", Did::Hold, Some(note.to_owned()));
         self.begin_list_hold(batch_key, &by)?;
-        self.hold(&self.ids_in_batch(batch_key)?, INHERITED)?;
+        for id in self.ids_in_batch(batch_key)? {
+            if self.if_waiting(id)?.is_some() {
+                self.hold(&[id], INHERITED)?;
+                self.hold(&[id], &ReasonCode::MayBeSent.with(note))?;
+                // That server has another id for it.
+                self.lose_trace(id)?;
+            }
+        }
         set_meta(self, Meta::ReassignedList.of(batch_key), "")
     }
 

@@ -5,18 +5,25 @@
 //! **`not_before_ms` says when a message may go,** so every reschedule changes that column.
 //! `due_ms` only adds the agent's own delays, such as a backoff, and can always be derived again.
 
-use rusqlite::{Result, params};
+use rusqlite::{Connection, Result, params};
 
 use crate::base::clock;
 use crate::model::reason::ReasonCode;
 use crate::model::revision::Edit;
 use crate::store::db::Lossy;
 use crate::store::inbox::history::time_changes::TimeChange;
-use crate::store::inbox::{By, Did, Fact, Move, Turn};
+use crate::store::inbox::meta_keys::meta_number;
+use crate::store::inbox::record::list_keys;
+use crate::store::inbox::{By, Did, Fact, Meta, Move, Turn, set_meta};
 
 /// SQL: whether a message is scheduled. Otherwise `not_before_ms` only reflects the application's
 /// clock, and means "at once".
 const IS_SCHEDULED: &str = "not_before_ms > created_at_ms";
+
+/// The latest time for which a list's row was planned before a person brought it forward, or 0.
+pub(crate) fn sent_ahead_ms(inbox: &Connection) -> Result<i64> {
+    Ok(meta_number(inbox, Meta::ListsSentAhead)?.unwrap_or(0))
+}
 
 /// SQL that clears the agent's delays, which gives a message its place in the queue back. `now` is
 /// the parameter with the current time.
@@ -121,11 +128,15 @@ impl Turn<'_> {
 
     /// Keeps both times for [`time_changes`]. Call it before the new one is stored.
     fn note_time_change(&self, id: i64, to_ms: i64) -> Result<()> {
-        let (message_id, from_ms): (String, i64) = self
+        let (message_id, key, from_ms): (String, String, i64) = self
             .prepare_cached(
-                "SELECT message_id, max(not_before_ms, created_at_ms) FROM inbox WHERE id = ?1",
+                "SELECT message_id, dedup_key, max(not_before_ms, created_at_ms) FROM inbox WHERE id = ?1",
             )?
-            .query_row([id], |row| Ok((row.lossy(0)?, row.lossy(1)?)))?;
+            .query_row([id], |row| Ok((row.lossy(0)?, row.lossy(1)?, row.lossy(2)?)))?;
+
+        if key.starts_with(list_keys::PREFIX) && to_ms < from_ms && sent_ahead_ms(self)? < from_ms {
+            set_meta(self, Meta::ListsSentAhead, &from_ms.to_string())?;
+        }
 
         let change = TimeChange {
             at_ms: self.now_ms,
