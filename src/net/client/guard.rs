@@ -5,7 +5,7 @@
 //! network:
 //!
 //! ```text
-//! ureq --request--> Guarded (counts or refuses) --> TLS --> TCP, or a proxy's tunnel --> vendor
+//! ureq --request--> Joining --> Guarded (counts or refuses) --> TLS --> TCP, or a proxy's tunnel --> vendor
 //! ```
 //!
 //! [`Guard`] wraps ureq's proxy connector and our connector for TCP and TLS, and wraps each
@@ -43,6 +43,7 @@ use ureq::unversioned::transport::{
 
 use super::addresses::Dialler;
 use super::framing::Mending;
+use super::joining::Joining;
 use crate::base::clock;
 use crate::model::message::Timing;
 
@@ -231,13 +232,13 @@ impl Guard {
 static NEXT_CONNECTION: AtomicU64 = AtomicU64::new(1);
 
 impl Connector<()> for Guard {
-    type Out = Guarded;
+    type Out = Box<dyn Transport>;
 
     fn connect(
         &self,
         details: &ConnectionDetails,
         chained: Option<()>,
-    ) -> Result<Option<Guarded>, Error> {
+    ) -> Result<Option<Self::Out>, Error> {
         /// Leaves one level of nesting on every exit, including an error or a panic.
         struct Depth;
         impl Drop for Depth {
@@ -281,18 +282,18 @@ impl Connector<()> for Guard {
             return Err(Error::Timeout(ureq::Timeout::Connect));
         }
 
-        // A nested connection leads to the proxy. The outermost one carries the request.
-        let is_outermost = before.depth == 0;
-        let id = if is_outermost {
-            wire(|w| w.connects += 1);
-            NEXT_CONNECTION.fetch_add(1, Ordering::Relaxed)
-        } else {
-            0
+        let Some(transport) = transport else {
+            return Ok(None);
         };
-        Ok(transport.map(|inner| Guarded {
-            inner: Box::new(Mending::new(inner.boxed())),
-            id,
-        }))
+        let inner = Mending::new(transport.boxed()).boxed();
+
+        // A nested connection leads to the proxy. The outermost one carries the request.
+        if before.depth > 0 {
+            return Ok(Some(Guarded { inner, id: 0 }.boxed()));
+        }
+        wire(|w| w.connects += 1);
+        let id = NEXT_CONNECTION.fetch_add(1, Ordering::Relaxed);
+        Ok(Some(Joining::new(Guarded { inner, id }.boxed()).boxed()))
     }
 }
 
@@ -351,7 +352,9 @@ impl Transport for Guarded {
     }
 
     fn is_open(&mut self) -> bool {
-        self.inner.is_open()
+        // ureq asks when it takes a connection back after a response, and again before the next
+        // request. Only that second answer protects a request, so only it is worth a probe.
+        wire(|w| w.response_seen) || self.inner.is_open()
     }
 
     fn is_tls(&self) -> bool {
@@ -472,7 +475,7 @@ mod tests {
         assert_eq!(seen.load(Ordering::SeqCst), 1);
     }
 
-    /// A transport that takes every write.
+    /// A transport that takes every write, and fails every probe.
     #[derive(Debug)]
     struct Sink(LazyBuffers);
 
@@ -490,7 +493,7 @@ mod tests {
         }
 
         fn is_open(&mut self) -> bool {
-            true
+            false
         }
     }
 
@@ -509,6 +512,17 @@ mod tests {
 
         assert_eq!([1, 2, 1].map(may_write_to), [true, false, true]);
         assert_eq!(call.record().attempted, 2);
+    }
+
+    #[test]
+    fn a_connection_is_probed_before_a_request_and_not_after_its_response() {
+        let inner = Box::new(Sink(LazyBuffers::new(1, 1)));
+        let mut guarded = Guarded { inner, id: 1 };
+        let _call = begin();
+        assert!(!guarded.is_open());
+
+        wire(|w| w.response_seen = true);
+        assert!(guarded.is_open());
     }
 
     #[test]

@@ -36,6 +36,7 @@ mod client_auth;
 pub(crate) mod date;
 mod framing;
 mod guard;
+mod joining;
 mod reasons;
 mod resolver;
 pub(crate) mod tls;
