@@ -40,8 +40,8 @@ impl OptOutList {
         }
     }
 
-    /// Reads the list's current [`Head`], which differs after every change of the list. The result
-    /// is never cached.
+    /// Reads the list's current [`Head`], which differs after every change of the list. It covers
+    /// every commit before the call.
     pub(crate) fn head(&self) -> Result<Head, DbError> {
         if self.place.get().is_none() {
             db::check_file(&self.path)?;
