@@ -17,6 +17,8 @@ use crate::folder::{Agent, Folder, median};
 use crate::latency::arrival;
 use crate::sink::{Sink, sink};
 
+const CPU_TIME: Margin = Margin::AtMost(1.1);
+
 const REMINDER: &str =
     "#{name}님, #{time}에 연세봄치과 예약이 있습니다. 변경은 02-1234-5678로 연락해 주세요.";
 /// BizPpurio's code for a message that it rejects for good.
@@ -45,7 +47,7 @@ pub fn run() {
 
         for (at, step) in rounds.ours[0].steps.iter().enumerate() {
             let what = format!("{}, {rows} rows", step.name);
-            rounds.judge(&what, Margin::AtMost(step.goal), |run| run.steps[at].figure);
+            rounds.judge(&what, CPU_TIME, |run| run.steps[at].figure);
         }
 
         if !std::env::var("BENCH_WAITS").is_ok_and(|value| value == "no") {
@@ -88,8 +90,6 @@ struct Run {
 
 struct Step {
     name: &'static str,
-    /// The limit for the CPU time, as a multiple of that of 0.17.0.
-    goal: f64,
     figure: f64,
 }
 
@@ -163,34 +163,34 @@ impl Shop {
         };
         std::fs::write(&file, sheet(self.rows, 0)).expect("written");
 
-        let preview = self.step("preview", 0.6, &send(&["--dry-run"]));
+        let preview = self.step("preview", &send(&["--dry-run"]));
         self.expect_mention(&preview);
         self.expect("TRUE", 0);
 
-        self.step("upload", 0.6, &send(&["--yes"]));
+        self.step("upload", &send(&["--yes"]));
         self.expect("status = 'PENDING'", self.rows);
 
         let update = send(&["--update", "--yes"]);
-        let answer = self.step("update that changes nothing", 0.6, &update);
+        let answer = self.step("update that changes nothing", &update);
         self.expect_mention(&answer);
         self.expect("status = 'PENDING'", self.rows);
         self.expect("TRUE", self.rows);
 
         std::fs::write(&file, sheet(self.rows, 5)).expect("written");
-        self.step("update that moves every row", 0.6, &update);
+        self.step("update that moves every row", &update);
         self.expect("status = 'PENDING'", self.rows);
         let is_moved = "status = 'PENDING' AND not_before_ms / 60000 % 10 = 5";
         self.expect(is_moved, self.rows);
     }
 
     fn act_on_list(&mut self) {
-        self.step("hold", 0.5, &["hold", "--batch", "visits"]);
+        self.step("hold", &["hold", "--batch", "visits"]);
         self.expect("status = 'HELD'", self.rows);
 
-        self.step("release", 0.5, &["release", "--batch", "visits"]);
+        self.step("release", &["release", "--batch", "visits"]);
         self.expect("status = 'PENDING'", self.rows);
 
-        self.step("cancel", 0.5, &["cancel", "--batch", "visits"]);
+        self.step("cancel", &["cancel", "--batch", "visits"]);
         self.expect("status IN ('PENDING', 'HELD')", 0);
     }
 
@@ -213,11 +213,11 @@ impl Shop {
 
         let resend = ["resend", "--all", "--state", "FAILED"];
         let dry_run = [&resend[..], &["--dry-run"]].concat();
-        let answer = self.step("dry run of a resend", 0.33, &dry_run);
+        let answer = self.step("dry run of a resend", &dry_run);
         self.expect_mention(&answer);
         self.expect("status = 'PENDING'", 0);
 
-        self.step("resend", 0.33, &resend);
+        self.step("resend", &resend);
         self.expect(
             "status = 'PENDING' AND dedup_key GLOB '*#resend'",
             self.rows,
@@ -225,7 +225,7 @@ impl Shop {
     }
 
     /// Measures a command, and returns what it printed.
-    fn step(&mut self, name: &'static str, goal: f64, arguments: &[&str]) -> String {
+    fn step(&mut self, name: &'static str, arguments: &[&str]) -> String {
         let act = || {
             let answer = self.folder.command(arguments);
             self.settle();
@@ -250,7 +250,7 @@ impl Shop {
                 (answer, worst.as_secs_f64() * 1e3)
             }),
         };
-        self.steps.push(Step { name, goal, figure });
+        self.steps.push(Step { name, figure });
         answer
     }
 

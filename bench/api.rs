@@ -13,6 +13,8 @@ use crate::folder::{Folder, PAYLOAD, median};
 use crate::goal;
 use crate::sink::sink;
 
+const RATE: Margin = Margin::AtLeast(0.9);
+
 const ROUNDS: usize = 3;
 const INSERT_EVERY: Duration = Duration::from_millis(200);
 
@@ -54,7 +56,7 @@ pub fn run() {
         slow_disk: Some(&library),
         has_application: false,
     };
-    let rounds = compare("32 clients, syncs of 30 ms", burst, 15.0);
+    let rounds = compare("32 clients, syncs of 30 ms", burst);
     at_most(&rounds.ours, "syncs per message", 0.2, |one| one.syncs);
 
     let rounds = compare(
@@ -63,7 +65,6 @@ pub fn run() {
             clients: 1,
             ..burst
         },
-        1.0,
     );
     // A new connection and a restart of the WAL each cost one more sync.
     at_most(&rounds.ours, "syncs without the relay's", 1.1, |one| {
@@ -76,7 +77,6 @@ pub fn run() {
             slow_disk: None,
             ..burst
         },
-        2.0,
     );
 
     for clients in [32, 1] {
@@ -100,7 +100,7 @@ pub fn run() {
     }
 }
 
-fn compare(name: &str, load: Load<'_>, ratio_min: f64) -> Rounds<Figures> {
+fn compare(name: &str, load: Load<'_>) -> Rounds<Figures> {
     println!("{name}");
     let mut rounds = Rounds::new();
     for _ in 0..ROUNDS {
@@ -108,11 +108,9 @@ fn compare(name: &str, load: Load<'_>, ratio_min: f64) -> Rounds<Figures> {
     }
 
     let rate = median(rounds.ours.iter().map(|one| one.rate).collect());
-    rounds.judge(
-        &format!("  {rate:.0} messages a second"),
-        Margin::AtLeast(ratio_min),
-        |one| one.rate,
-    );
+    rounds.judge(&format!("  {rate:.0} messages a second"), RATE, |one| {
+        one.rate
+    });
     at_most(&rounds.ours, "refusals", 0.0, |one| one.refused);
     rounds
 }

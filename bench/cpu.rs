@@ -7,9 +7,9 @@ use crate::baseline::{Margin, Rounds};
 use crate::folder::{Folder, INSERT, PAYLOAD, median};
 use crate::sink::{rate, sink, wait_total};
 
-// The goals, relative to release 0.17.0.
-const BACKLOG_CPU: Margin = Margin::AtMost(0.7);
-const BACKLOG_RATE: Margin = Margin::AtLeast(1.4);
+// The goals, relative to release 0.18.0.
+const BACKLOG_CPU: Margin = Margin::AtMost(0.8);
+const BACKLOG_RATE: Margin = Margin::AtLeast(1.25);
 const LONE_CPU: Margin = Margin::AtMost(0.8);
 
 const ROUNDS: usize = 3;
