@@ -268,7 +268,8 @@ fn rows() -> Vec<Row> {
         .pooled(),
         row(
             "C2",
-            vec![Await, Reset, Tell],
+            // A child that another test has just forked can keep the socket open for a moment.
+            vec![Await, Reset, Settle, Tell],
             Answered(200, 11, true),
             (1, 1),
         )
