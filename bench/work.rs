@@ -43,14 +43,14 @@ struct Ceilings {
 impl Ceilings {
     fn of(setup: Setup, is_lone: bool) -> Self {
         let [calls, syncs] = match (is_lone, setup) {
-            (true, Setup::Plain) => [238.0, 3.3],
-            (true, Setup::Reports) => [301.0, 3.9],
+            (true, Setup::Plain) => [232.0, 3.3],
+            (true, Setup::Reports) => [288.0, 3.9],
             (true, Setup::Limits) => [248.0, 3.3],
-            (true, Setup::OwnFile) => [474.0, 6.6],
-            (false, Setup::Plain) => [55.0, 0.47],
-            (false, Setup::Reports) => [60.0, 0.48],
-            (false, Setup::Limits) => [62.0, 0.48],
-            (false, Setup::OwnFile) => [59.0, 0.57],
+            (true, Setup::OwnFile) => [460.0, 6.6],
+            (false, Setup::Plain) => [48.0, 0.47],
+            (false, Setup::Reports) => [52.0, 0.48],
+            (false, Setup::Limits) => [55.0, 0.48],
+            (false, Setup::OwnFile) => [53.0, 0.57],
         };
         Self { calls, syncs }
     }
