@@ -85,6 +85,8 @@ fn a_filter_stops_its_matches_before_the_wait_and_again_after_it() {
 fn a_table_that_stays_locked_is_named() {
     let (world, _agent, application) = paused();
     world.write("gate", "");
+    let row = world.insert_with("batch:flu:1", &[("kind", "'LIST'")]);
+    wait("the list is queued", || world.status(&row) == "PENDING");
     lock(&application);
 
     for (code, line) in [
@@ -98,7 +100,7 @@ fn a_table_that_stays_locked_is_named() {
             "{said}"
         );
     }
-    assert_eq!(world.count("CANCELLED"), 1);
+    assert_eq!(world.count("CANCELLED"), 2);
 
     application.execute_batch("ROLLBACK").unwrap();
     wait("a repetition succeeds", || {
