@@ -86,7 +86,9 @@ CREATE TRIGGER suppress_insert BEFORE INSERT ON onceward.suppress FOR EACH ROW E
 CREATE TABLE onceward.outbox_key (
   dedup_key  text COLLATE "C" PRIMARY KEY,
   content    text,                                     -- content hash, set when the outbox row is deleted
-  deleted_ms bigint
+  deleted_ms bigint,
+  latest     text,                                     -- content hash of the key's latest row, unless that is its first
+  latest_ms  bigint                                    -- send time of its latest row or reschedule, unless that is its first row
 );
 CREATE INDEX outbox_key_deleted ON onceward.outbox_key (deleted_ms) WHERE deleted_ms IS NOT NULL;
 
@@ -280,9 +282,9 @@ BEGIN
 END $$;
 CREATE TRIGGER outbox_defaults BEFORE INSERT ON onceward.outbox FOR EACH ROW EXECUTE FUNCTION onceward.outbox_defaults();
 
--- Validates and deduplicates new rows. Inserting an existing dedup_key never changes the original row. If kind, recipient and
--- payload match, the insert is ignored. Otherwise the row gets a derived key, and an agent marks it HELD for an operator to
--- review.
+-- Validates and deduplicates new rows. Inserting an existing dedup_key never changes the original row. A retry of the key's
+-- latest row is ignored: kind, recipient and payload match, and the send time is within an hour. Any other row gets a derived key, and
+-- an agent holds what it contradicts. The agent deletes such a row again if it has a message with that content already.
 CREATE FUNCTION onceward.outbox_insert() RETURNS trigger LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
 DECLARE
   wrong text := CASE
@@ -298,7 +300,8 @@ DECLARE
     WHEN length(NEW.expires_at_ms::text) IN (10, 16, 19) THEN 'expires_at_ms must be in milliseconds'
     WHEN NEW.message_id !~ '^[!-~]{1,32}$' THEN 'message_id must have 1 to 32 ASCII characters and no spaces'
     WHEN NEW.status <> 'PENDING' OR NEW.reason IS NOT NULL THEN 'leave status and reason to their defaults' END;
-  content text;
+  first_key text := NEW.dedup_key;
+  new_content text;
   known text;
 BEGIN
   NEW.class := coalesce(NEW.class, 'TRANSACTIONAL');
@@ -306,17 +309,31 @@ BEGIN
   NEW.priority := coalesce(NEW.priority, 5);
   IF NEW.claimed_by IS NOT NULL THEN RETURN NEW; END IF; -- an agent is restoring a row that the database lost
   IF wrong IS NOT NULL THEN RAISE EXCEPTION 'onceward: %', wrong USING ERRCODE = 'check_violation'; END IF;
-  FOR try IN 1..4 LOOP
+  FOR try IN 1..6 LOOP
     -- Blocks until any concurrent transaction that inserts the same key has ended.
     INSERT INTO onceward.outbox_key (dedup_key) VALUES (NEW.dedup_key) ON CONFLICT DO NOTHING;
-    IF FOUND THEN RETURN NEW; END IF;
-    content := onceward.content(NEW.kind, NEW.recipient, NEW.payload);
+    IF FOUND THEN
+      IF NEW.dedup_key <> first_key THEN
+        UPDATE onceward.outbox_key SET latest = new_content, latest_ms = coalesce(NEW.not_before_ms, 0) WHERE dedup_key = first_key;
+      END IF;
+      RETURN NEW;
+    END IF;
+    new_content := onceward.content(NEW.kind, NEW.recipient, NEW.payload);
     known := coalesce((SELECT onceward.content(o.kind, o.recipient, o.payload) FROM onceward.outbox o WHERE o.dedup_key = NEW.dedup_key),
                       (SELECT k.content FROM onceward.outbox_key k WHERE k.dedup_key = NEW.dedup_key));
-    IF known = content THEN RETURN NULL; END IF;
-    IF known IS NOT NULL THEN
+    IF known = new_content THEN
+      PERFORM FROM onceward.outbox_key AS k LEFT JOIN onceward.outbox AS o USING (dedup_key)
+       WHERE k.dedup_key = first_key AND coalesce(k.latest, known) = known
+         AND (coalesce(k.latest_ms, o.not_before_ms, 0)::numeric - coalesce(NEW.not_before_ms, 0) BETWEEN -3600000 AND 3600000 OR NOT EXISTS (
+               SELECT FROM onceward.outbox AS version WHERE version.status IN ('PENDING', 'PUBLISHING', 'PUBLISHED') AND (
+                 version.dedup_key = first_key OR version.dedup_key > first_key || '#0:' AND version.dedup_key < first_key || '#0;')));
+      IF FOUND THEN RETURN NULL; END IF;
+      NEW.reason := 'OTHER_CONTENT: it repeats an earlier row with its dedup_key';
+      NEW.dedup_key := first_key || '#0:' || md5(gen_random_uuid()::text);
+      NEW.message_id := 'ow-' || lpad(to_hex(onceward.now_ms()), 11, '0') || left(md5(gen_random_uuid()::text), 16);
+    ELSIF known IS NOT NULL THEN
       NEW.reason := 'OTHER_CONTENT: its dedup_key stands for other content';
-      NEW.dedup_key := NEW.dedup_key || '#0:' || substr(content, 9); -- the format that agents use for a key conflict
+      NEW.dedup_key := NEW.dedup_key || '#0:' || substr(new_content, 9); -- the format that agents use for a key conflict
     END IF; -- otherwise the application has just deleted the row, so retry
   END LOOP;
   RAISE EXCEPTION 'onceward: this dedup_key is being changed by others; try again' USING ERRCODE = 'serialization_failure';
@@ -348,7 +365,7 @@ CREATE TRIGGER outbox_truncate BEFORE TRUNCATE ON onceward.outbox FOR EACH STATE
 
 -- The format version of this schema, and the oldest release whose agents may use it. `onceward migrate` maintains both.
 CREATE TABLE onceward.schema_version (version integer PRIMARY KEY, oldest_agent text NOT NULL);
-INSERT INTO onceward.schema_version VALUES (5, '0.1.0');
+INSERT INTO onceward.schema_version VALUES (6, '0.19.0');
 GRANT SELECT ON onceward.schema_version TO PUBLIC;
 
 -- A release number in a form that sorts correctly. An unknown release sorts first.
@@ -413,7 +430,9 @@ BEGIN
   END IF;
   -- Blocks until any concurrent transaction with a request for this key has ended.
   PERFORM FROM onceward.outbox_key WHERE dedup_key = NEW.dedup_key FOR NO KEY UPDATE;
-  IF NEW.action = 'cancel' THEN
+  IF NEW.action = 'reschedule' THEN
+    UPDATE onceward.outbox_key SET latest_ms = NEW.not_before_ms WHERE dedup_key = NEW.dedup_key;
+  ELSE
     -- Each conflict of the key is a row of its own, and may belong to another agent.
     INSERT INTO onceward.outbox_request (dedup_key, action)
     SELECT dedup_key, 'cancel' FROM onceward.outbox
@@ -440,7 +459,8 @@ CREATE TRIGGER outbox_request_keep BEFORE UPDATE OF dedup_key, action, not_befor
   FOR EACH ROW EXECUTE FUNCTION onceward.outbox_request_keep();
 
 -- Handles the requests whose message belongs to no active agent. A rescheduled row stays free for any agent. A row to be cancelled is
--- claimed, so that an agent records its end, reports it, and can restore it after a failover.
+-- claimed, so that an agent records its end, reports it, and can restore it after a failover. So is a row that would expire before its
+-- new time, because the agent must hold it.
 CREATE FUNCTION onceward.handle_unowned_requests(me text) RETURNS void LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
 DECLARE
   request onceward.outbox_request;
@@ -469,14 +489,12 @@ BEGIN
       answer := ARRAY['TOO_LATE', 'ALREADY_STARTED: it has ended, and may have been sent'];
     ELSIF message.id IS NULL OR message.status = 'PENDING' AND message.message_id IS DISTINCT FROM request.message_id THEN
       answer := ARRAY['UNKNOWN_KEY', 'UNKNOWN_KEY: no message had this dedup_key'];
-    ELSIF request.action = 'cancel' THEN
+    ELSIF request.action = 'cancel' OR message.status = 'PENDING' AND message.expires_at_ms <= greatest(request.not_before_ms, onceward.now_ms()) THEN
       UPDATE onceward.outbox SET status = 'PUBLISHING', claimed_by = me, claimed_at_ms = onceward.now_ms(), is_aside = false
        WHERE id = message.id AND status = 'PENDING';
       CONTINUE WHEN FOUND;
     ELSIF message.status <> 'PENDING' THEN
       answer := ARRAY['REFUSED', 'ALREADY_ENDED: it is ' || message.status || '. Insert a new message with a new dedup_key'];
-    ELSIF message.expires_at_ms <= greatest(request.not_before_ms, onceward.now_ms()) THEN
-      answer := ARRAY['REFUSED', 'PAST_DEADLINE: it would expire first. Cancel it, and insert a new message with a new dedup_key'];
     ELSE
       UPDATE onceward.outbox SET not_before_ms = request.not_before_ms WHERE id = message.id;
     END IF;

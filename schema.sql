@@ -73,8 +73,9 @@ CREATE TABLE outbox (
 CREATE INDEX outbox_queue ON outbox (priority) WHERE status = 'PENDING' OR status = 'PUBLISHING';
 CREATE INDEX outbox_line ON outbox (ordering_key) WHERE ordering_key IS NOT NULL AND (status = 'PENDING' OR status = 'PUBLISHING');
 
--- Inserting an existing dedup_key never changes the original row, even with INSERT OR REPLACE. If kind, recipient and payload
--- match, the insert is ignored. Otherwise the row is stored here, and the agent marks it HELD for an operator to review.
+-- Inserting an existing dedup_key never changes the original row, even with INSERT OR REPLACE. A retry of the key's latest
+-- row is ignored: kind, recipient and payload match, and the send time is within an hour. Any other row is stored here for the agent,
+-- which holds what it contradicts. Once it has taken such a row, it notes the key in outbox_meta, and judges further repeats itself.
 CREATE TABLE outbox_conflict (
   id INTEGER PRIMARY KEY, dedup_key TEXT NOT NULL, kind TEXT, recipient TEXT, payload TEXT, class TEXT, destination TEXT,
   ordering_key TEXT, priority INTEGER, not_before_ms INTEGER, expires_at_ms INTEGER, traceparent TEXT, created_at_ms INTEGER
@@ -87,9 +88,16 @@ BEGIN
                                not_before_ms, expires_at_ms, traceparent, created_at_ms)
   SELECT NEW.dedup_key, NEW.kind, NEW.recipient, NEW.payload, NEW.class, NEW.destination, NEW.ordering_key, NEW.priority,
          NEW.not_before_ms, NEW.expires_at_ms, NEW.traceparent, NEW.created_at_ms
-   WHERE (NEW.kind, NEW.recipient, NEW.payload) NOT IN (
-           SELECT kind, recipient, payload FROM outbox WHERE dedup_key = NEW.dedup_key
-           UNION ALL SELECT kind, recipient, payload FROM outbox_conflict WHERE dedup_key = NEW.dedup_key);
+   WHERE NOT EXISTS (
+           SELECT 1 FROM (SELECT id, kind, recipient, payload, not_before_ms, 1 AS may_wait FROM outbox_conflict WHERE dedup_key = NEW.dedup_key
+                          UNION ALL
+                          SELECT 0, kind, recipient, payload, not_before_ms, status IN ('PENDING', 'PUBLISHING', 'PUBLISHED') FROM outbox
+                           WHERE dedup_key = NEW.dedup_key AND NOT EXISTS (SELECT 1 FROM outbox_meta WHERE key = 'repeated:' || NEW.dedup_key)
+                          ORDER BY 1 DESC LIMIT 1) AS latest
+            WHERE (kind, recipient, payload) = (NEW.kind, NEW.recipient, NEW.payload)
+              AND (NOT may_wait OR ifnull(not_before_ms, 0) - ifnull(NEW.not_before_ms, 0) BETWEEN -3600000 AND 3600000))
+      OR EXISTS (SELECT 1 FROM outbox_request WHERE dedup_key = NEW.dedup_key AND result IS NULL AND action = 'reschedule'
+                    AND not_before_ms - ifnull(NEW.not_before_ms, 0) NOT BETWEEN -3600000 AND 3600000);
   SELECT RAISE(IGNORE);
 END;
 
@@ -196,7 +204,7 @@ END;
 -- Keys: schema (format version), name (source name), served_by (agent id), told (cursor of the last status change written back).
 -- BLOB affinity stores both text and numbers unchanged.
 CREATE TABLE outbox_meta (key TEXT PRIMARY KEY NOT NULL, value BLOB) WITHOUT ROWID;
-INSERT INTO outbox_meta (key, value) VALUES ('schema', 7), ('told', 0);
+INSERT INTO outbox_meta (key, value) VALUES ('schema', 8), ('told', 0);
 
 -- part: opt-outs
 -- The opt-out list, in outbox.db only. Messages that match a row are SKIPPED. An empty destination, channel or class matches all.

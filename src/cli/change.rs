@@ -15,6 +15,7 @@ use crate::base::kill;
 use crate::operations::messages::actions::cancel::selects_by_hold;
 use crate::operations::messages::actions::lift::OperatorHold;
 use crate::operations::messages::actions::outcome::Changed;
+use crate::operations::messages::actions::wrong_text::WrongText;
 use crate::operations::{Action, Change, Filter, Held, Kind, Limit, Refusal, Replace};
 
 /// A release asks about messages that have been due for this long.
@@ -65,7 +66,10 @@ pub(super) struct ReleaseArgs {
     /// messages are named
     #[arg(long, value_name = "NOTE", num_args = 0..=1, require_equals = true, conflicts_with_all = ["over_limit", "job", "restored", "replace"])]
     operator_hold: Option<Option<String>>,
-    /// Send a correction and cancel the other versions of its key. With --all, send the newest
+    /// Lift only this hold, which --all otherwise keeps, from all messages that match the filters
+    #[arg(long, value_name = "CODE", ignore_case = true, conflicts_with_all = ["messages", "over_limit", "job", "restored", "operator_hold", "replace", "both"])]
+    held_for: Option<WrongText>,
+    /// Send a correction and cancel the other versions of its key. With --all, send the latest
     /// version of each key
     #[arg(long, conflicts_with_all = ["over_limit", "job", "restored"])]
     replace: bool,
@@ -75,7 +79,7 @@ pub(super) struct ReleaseArgs {
     /// Ignore the scheduled time and send as soon as possible; also applies to PENDING messages
     #[arg(long)]
     now: bool,
-    /// Confirm a risky release: --restored, --all without a filter or with --replace or --both, holds of
+    /// Confirm a risky release: --restored, --held-for, --all without a filter or with --replace or --both, holds of
     /// several causes, messages that may already have been sent, or a notice that corrects an
     /// advertisement. Also skips the other questions on a terminal
     #[arg(long)]
@@ -165,7 +169,9 @@ pub(super) fn release(context: &Context, args: ReleaseArgs) -> Result<(), Refusa
     } else {
         let mut messages = args.change;
         messages.all |= args.operator_hold.is_some() && messages.messages.is_empty();
+        messages.all |= args.held_for.is_some();
         let mut selected = select(context, action, messages)?;
+        selected.request.held_for = args.held_for;
         selected.request.sends_both = args.both;
         selected.request.is_confirmed = confirm.is_given();
         selected.request.operator_hold = args.operator_hold.map(|note| OperatorHold { note });
@@ -427,6 +433,16 @@ fn confirm_bulk(
     selected: &Selected,
     mut plan: Changed,
 ) -> Result<(), Refusal> {
+    if let Some(hold) = selected.request.held_for
+        && plan.changed + plan.still_held > 0
+    {
+        question.limit_risk_to(&plan);
+        return question.confirm(
+            &format!("{} Warning: {}.", plan.text, hold.risk().text),
+            false,
+        );
+    }
+
     let sends_both = selected.request.sends_both && plan.has_other_versions;
     if sends_both {
         plan.text += " Both versions go: the corrections replace nothing.";

@@ -27,6 +27,7 @@ pub(super) fn run(context: &Context, args: Args) -> Result<(), Refusal> {
         not_before_ms: future(&args.at, &context.settings.agent.timezone)?,
         source: args.source,
         note: args.note,
+        is_from_application: false,
     };
 
     outln!("{}", context.ask(&request)?.text);

@@ -119,7 +119,8 @@ pub(super) fn preview(
     session: &Session,
 ) -> Result<Succeeded<LinesReport>, Refusal> {
     let cancellations = Cancellations::in_output(output)?;
-    let review = Review::of(operator, output, &cancellations)?;
+    let mut review = Review::of(operator, output, &cancellations)?;
+    review.add_returns(operator, name)?;
     review.require_period()?;
 
     let settings = &operator.settings;
@@ -222,7 +223,10 @@ fn enqueue_messages(
     mut cancelled: CancellationsReport,
 ) -> Result<LinesReport, Refusal> {
     let operator = run.operator;
-    let review = Review::of(operator, output, cancellations)?;
+    let mut review = Review::of(operator, output, cancellations)?;
+    if !run.is_overtaken {
+        review.add_returns(operator, &run.job.name)?;
+    }
     cancelled.cancelled += review.cancelled.len() as u32;
 
     let has_other_zone = session.has_other_zone_than(&run.job);

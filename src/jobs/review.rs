@@ -5,6 +5,7 @@
 //! |---|---|
 //! | A new key | It is queued. If it is invalid, it is unused input until it is corrected or disappears. |
 //! | A known key and the same content | A duplicate, even if its send time differs. |
+//! | A content that its key has had before the job's last one | A return: see `src/store/inbox/rules/printed.rs`. |
 //! | A known key, and is invalid or past its deadline | A duplicate. |
 //! | A key whose text was wiped or erased | A duplicate. |
 //! | A known key and other content | It is HELD, unless its route keeps the first text. |
@@ -54,10 +55,12 @@ pub(super) struct Review {
     pub(super) new: Vec<u64>,
     /// Those of new messages whose keys the run cancels.
     pub(super) cancelled: Vec<u64>,
-    /// Those of messages whose keys are known with other content.
+    /// Those of messages whose keys are known with other content, including the returns.
     pub(super) conflicts: Vec<u64>,
-    /// For each key that has several versions: the fingerprints of those that were printed.
-    printed: BTreeMap<String, BTreeSet<String>>,
+    /// What was printed for each key that has several versions.
+    printed: BTreeMap<String, printed::Contents>,
+    /// The keys among those that have a new content.
+    corrected: BTreeSet<String>,
     pub(super) known: u32,
     pub(super) invalid: u32,
     pub(super) invalid_lines: VecDeque<InvalidLine>,
@@ -124,12 +127,26 @@ impl Review {
         Ok(review)
     }
 
+    /// Counts the lines with which the job returns to an earlier version among the conflicts.
+    pub(super) fn add_returns(&mut self, operator: &Operator, job: &str) -> Result<(), Refusal> {
+        for (key, contents) in &self.printed {
+            if !self.corrected.contains(key)
+                && let Some(line) = printed::returning_line(&*operator.read()?, job, key, contents)?
+            {
+                self.known -= 1;
+                self.conflicts.push(line);
+            }
+        }
+        self.conflicts.sort_unstable();
+        Ok(())
+    }
+
     /// Records which held corrections the job still prints. Call this once the conflicts are stored.
     pub(super) fn record_printed(&self, run: &Run<'_>) -> Result<(), Refusal> {
         let mut updates = Vec::new();
-        for (key, fingerprints) in &self.printed {
+        for (key, contents) in &self.printed {
             let reader = run.operator.read()?;
-            updates.extend(printed::updates(&reader, &run.job.name, key, fingerprints)?);
+            updates.extend(printed::updates(&reader, &run.job.name, key, contents)?);
         }
 
         for updates in updates.chunks(UPDATES_PER_TURN) {
@@ -146,15 +163,14 @@ impl Review {
     }
 
     fn add_conflict(&mut self, line: &Line, message: &Message) {
-        self.add_printed(&message.dedup_key, fingerprint::of(message));
+        self.add_printed(&message.dedup_key, fingerprint::of(message), None);
+        self.corrected.insert(message.dedup_key.clone());
         self.conflicts.push(line.number);
     }
 
-    fn add_printed(&mut self, key: &str, fingerprint: String) {
-        self.printed
-            .entry(key.to_owned())
-            .or_default()
-            .insert(fingerprint);
+    fn add_printed(&mut self, key: &str, fingerprint: String, line: Option<u64>) {
+        let contents = self.printed.entry(key.to_owned()).or_default();
+        contents.insert(fingerprint, line);
     }
 
     fn has_lines(&self) -> bool {
@@ -242,7 +258,7 @@ impl Reviewer<'_> {
         match (parsed, known) {
             (Ok(message), Some(known)) => match self.conflict(&message, &known)? {
                 Some(conflict) => self.other_content(line, conflict),
-                None => self.repeat(&message)?,
+                None => self.repeat(line.number, &message)?,
             },
             (Err(_), Some(_)) => self.review.known += 1,
             (Ok(message), None) => match self.accept(&message, self.review.now_ms) {
@@ -347,17 +363,22 @@ impl Reviewer<'_> {
     }
 
     /// Counts a line that adds no message, and notes which version of its key it is.
-    fn repeat(&mut self, line: &NewMessage) -> rusqlite::Result<()> {
+    fn repeat(&mut self, number: u64, line: &NewMessage) -> rusqlite::Result<()> {
         self.review.known += 1;
         if !event_group::may_have_derived(self.inbox, OWN, &line.dedup_key)? {
             return Ok(());
         }
 
-        let content = match line.accept(self.settings, self.review.now_ms) {
-            Ok(accepted) => fingerprint::of(&accepted.message),
-            Err(_) => fingerprint::of_parts(&line.kind, &line.recipient, &line.payload_text()),
+        let accepted = line.accept(self.settings, self.review.now_ms).ok();
+        let content = match &accepted {
+            Some(accepted) => fingerprint::of(&accepted.message),
+            None => fingerprint::of_parts(&line.kind, &line.recipient, &line.payload_text()),
         };
-        self.review.add_printed(&line.dedup_key, content);
+        let may_return = accepted.is_some()
+            && !route::keeps_first(self.settings, &line.kind)
+            && !self.cancellations.has_key(&line.dedup_key);
+        self.review
+            .add_printed(&line.dedup_key, content, may_return.then_some(number));
         Ok(())
     }
 

@@ -13,9 +13,12 @@ use crate::model::recipient::{self, Region};
 pub(crate) const KEPT_MAX: usize = 1_000;
 const TEXT_CHARS_MAX: usize = 200;
 
-/// The fields under which a job's line is reported even though its key has a message.
+/// The fields under which a job's line or a source's row is reported even though its key has a message.
 pub(crate) const ACTION: &str = "action";
 pub(crate) const KEY: &str = "dedup_key";
+
+/// The cause of an entry about a return, whose field is [`KEY`].
+pub(crate) const RETURNED: &str = "has gone back to a text that may have been sent, but the customer also gets a later one. To tell the customer again, use a new key";
 
 /// The field of an entry about opt-outs that were not stored.
 pub(crate) const OPT_OUTS: &str = "opt-outs";

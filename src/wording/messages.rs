@@ -99,8 +99,8 @@ pub(crate) fn advice(language: Language, trouble: Trouble, cause: Option<ReasonC
             "먼저 번호와 고친 메시지를 확인해 주세요. 둘 다 보내면 두 번호에 모두 발송됩니다.",
         ),
         (Held, Some(TextCorrected)) => (
-            "Open its correction first, and decide which of the two goes.",
-            "먼저 고친 메시지를 열어, 둘 중 어느 것을 보낼지 결정해 주세요.",
+            "Look at its other versions first, and decide which one goes.",
+            "먼저 다른 버전을 확인하고, 어느 것을 보낼지 결정해 주세요.",
         ),
         (Held, Some(OtherSource)) => (
             "Send it only if the customer should get it twice.",

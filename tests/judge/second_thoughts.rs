@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use rusqlite::Connection;
 
-use crate::support::{SOON, World, reason, wait};
+use crate::support::{SOON, World, reason, side_by_side, wait};
 
 const OLD: &str = "01020001000";
 const NEW: &str = "01020001001";
@@ -169,4 +169,61 @@ fn a_corrected_text_outlasts_bulk_releases_and_a_dead_disk() {
     world.exits(0, &["cancel", "--all", "--key=before*", "--yes"]);
     assert_eq!(world.count("HELD"), 2);
     assert_eq!(world.vendor.ledger().totals().accepted, 1);
+}
+
+#[test]
+#[ignore = "a long scenario"]
+fn a_return_outlasts_a_restore_a_dead_disk_and_a_bulk_resend() {
+    side_by_side([false, true], |loses_inbox_only| {
+        let world = World::new();
+        let agent = world.start();
+        let time = (world.now_ms() + 7_200_000).to_string();
+        let say = |key: &str, text: &str| {
+            let payload = format!("'\"{text}\"'");
+            world.insert_with(key, &[("not_before_ms", &time), ("payload", &payload)]);
+            wait("it is ingested", || {
+                world
+                    .rows("outbox", "SELECT id FROM outbox_conflict")
+                    .is_empty()
+            });
+        };
+        for key in ["waits", "failed"] {
+            say(key, "14:00");
+            say(key, "15:30");
+        }
+        world.exits(0, &["release", "--replace", "waits", "--yes"]);
+        world.faults(&["status=400"]);
+        world.exits(0, &["release", "--replace", "failed", "--now", "--yes"]);
+        wait("it is rejected", || world.count("FAILED") == 1);
+        world.faults(&[]);
+
+        for key in ["waits", "failed"] {
+            say(key, "14:00");
+        }
+        let resend = ["resend", "--all", "--state", "FAILED", "--yes"];
+        assert!(world.exits(0, &resend).contains("skipped"));
+        let backup = world.path("backup").display().to_string();
+        world.exits(0, &["backup", &backup]);
+        agent.stop();
+
+        if loses_inbox_only {
+            std::fs::remove_dir_all(world.path("state/inbox")).unwrap();
+            world.exits(0, &["init"]);
+        } else {
+            world.lose_disk();
+            world.exits(0, &["restore", &backup]);
+        }
+        let _agent = world.start();
+        world.exits(0, &["adopt", "--yes"]);
+        for release in ["--restored", "--all", "--all"] {
+            world
+                .command(&["release", release, "--yes"])
+                .exited_with_one_of(&[0, 1]);
+        }
+
+        let versions =
+            "SELECT payload ->> '$', status FROM inbox WHERE parent = 'waits' ORDER BY id";
+        assert_eq!(world.rows("inbox", versions), "15:30|HELD\n14:00|HELD");
+        assert_eq!(world.vendor.ledger().totals().accepted, 0);
+    });
 }

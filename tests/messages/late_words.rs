@@ -39,17 +39,25 @@ fn only_a_text_whose_day_has_ended_an_hour_late_is_held() {
         schedule(&world, "korean", 60, &[("payload", korean)]),
         schedule(&world, "today", 60, &[("payload", today)]),
         world.insert_with("unscheduled", &[("payload", TOMORROW)]),
+        schedule(&world, "deadline", 60, &[("expires_at_ms", &deadline)]),
     ];
     let released = schedule(&world, "released", 60, &[]);
     let released_early = schedule(&world, "released early", 60, &[]);
     let rescheduled = schedule(&world, "rescheduled", 60, &[]);
+    let policy = r#"'{"text":"14시 이후 주문은 익일 발송됩니다"}'"#;
     let spared = [
-        schedule(&world, "deadline", 60, &[("expires_at_ms", &deadline)]),
+        schedule(
+            &world,
+            "today by",
+            60,
+            &[("payload", today), ("expires_at_ms", &deadline)],
+        ),
+        schedule(&world, "policy", 60, &[("payload", policy)]),
         schedule(&world, "raw", 60, &[("destination", "'raw'")]),
         schedule(&world, "under an hour", 410, &[]),
         world.insert_with("unscheduled today", &[("payload", today)]),
     ];
-    wait("they wait", || world.count("PENDING") == 11);
+    wait("they wait", || world.count("PENDING") == 13);
     world.exits(0, &["hold", &released, &released_early]);
     world.exits(0, &["release", &released_early]);
 
@@ -70,6 +78,55 @@ fn only_a_text_whose_day_has_ended_an_hour_late_is_held() {
     world.hurry("the alert", || agent.log().contains("DAY_PASSED"));
     world.exits(0, &["release", &late[0]]);
     world.ends(&late[0], "SENT", 1);
+}
+
+#[test]
+fn every_bulk_release_holds_a_late_text_and_keeps_it_held_unless_it_is_for_that_hold() {
+    let world = afternoon();
+    let _agent = world.start();
+    let timeless = [("payload", r#"'{"text":"See you on Friday"}'"#)];
+    let held = [
+        schedule(&world, "late", 60, &[]),
+        schedule(&world, "timeless", 60, &timeless),
+    ];
+    schedule(&world, "corrected", 60, &timeless);
+    schedule(&world, "corrected", 60, &[]);
+    wait("both versions are held", || world.count("HELD") == 2);
+    world.exits(0, &["hold", &held[0], &held[1]]);
+
+    skip_minutes(&world, 16 * 60);
+    for way in [&["--operator-hold"][..], &["--all", "--replace"]] {
+        let said = world.exits(0, &[&["release", "--yes"], way].concat());
+        assert!(said.contains("(DAY_PASSED)"), "{said}");
+    }
+    world.ends(&held[1], "SENT", 1);
+
+    let said = world.exits(1, &["release", "--all", "--yes"]);
+    assert!(
+        said.contains("2 messages keep the hold DAY_PASSED"),
+        "{said}"
+    );
+    let question = world.exits(64, &["release", "--held-for", "DAY_PASSED"]);
+    assert!(
+        question.contains("2 messages") && question.contains("on the wrong day"),
+        "{question}"
+    );
+    world.exits(0, &["release", "--held-for", "ROW_CHANGED", "--yes"]);
+    world.exits(
+        0,
+        &[
+            "release",
+            "--held-for",
+            "DAY_PASSED",
+            "--kind",
+            "OTHER",
+            "--yes",
+        ],
+    );
+    assert_eq!(world.count("HELD"), 2);
+
+    world.exits(0, &["release", "--held-for", "DAY_PASSED", "--yes"]);
+    wait("both go", || world.count("SENT") == 3);
 }
 
 #[test]

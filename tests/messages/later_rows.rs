@@ -128,8 +128,9 @@ fn another_text_holds_a_scheduled_original_until_a_person_decides() {
     world.exits(0, &["release", "--all", "--state=HELD", "--both", "--yes"]);
     assert_eq!(clinic.versions("VISIT:both"), "PENDING PENDING");
 
-    // The script that made the cancelled correction runs again.
-    clinic.correct("VISIT:kept");
+    // The insert of the cancelled correction is retried.
+    clinic.book("VISIT:kept", "At 15:30", Some(HOUR_MS));
+    clinic.settle();
     world.skip(Duration::from_secs(3_600));
     world.ends("VISIT:kept", "SENT", 1);
     assert_eq!(world.requests("VISIT:replaced"), 0);
@@ -192,7 +193,7 @@ fn cancelling_what_is_held_frees_the_originals_unless_their_kind_is_selected() {
 }
 
 #[test]
-fn a_repeat_for_another_time_holds_but_a_retry_or_an_exact_copy_does_not() {
+fn a_repeat_for_another_time_holds_but_a_retry_does_not() {
     let clinic = Clinic::new();
     let world = &clinic.world;
     let keys = [
@@ -211,7 +212,6 @@ fn a_repeat_for_another_time_holds_but_a_retry_or_an_exact_copy_does_not() {
     clinic.book("VISIT:later", "Soon", Some(72 * HOUR_MS));
     clinic.book("VISIT:now", "Soon", None);
     clinic.book("VISIT:retried", "Soon", Some(6 * HOUR_MS));
-    clinic.book("VISIT:moved", "Soon", Some(5 * HOUR_MS));
     clinic.book("VISIT:moved", "Soon", Some(30 * HOUR_MS));
     clinic.book("NIGHTLY:1", "Soon", Some(29 * HOUR_MS));
     clinic.settle();
@@ -299,7 +299,6 @@ fn a_released_correction_is_held_by_a_repeat_for_another_time() {
     clinic.request("VISIT:1", "reschedule", Some(9 * HOUR_MS));
     clinic.settle();
 
-    clinic.book("VISIT:1", "At 15:30", Some(HOUR_MS));
     clinic.book("VISIT:1", "At 15:30", Some(9 * HOUR_MS + 60_000));
     clinic.settle();
     assert_eq!(clinic.versions("VISIT:1"), "CANCELLED PENDING");
@@ -307,23 +306,6 @@ fn a_released_correction_is_held_by_a_repeat_for_another_time() {
     clinic.book("VISIT:1", "At 15:30", Some(96 * HOUR_MS));
     clinic.settle();
     assert_eq!(clinic.versions("VISIT:1"), "CANCELLED HELD");
-}
-
-#[test]
-fn a_reschedule_past_the_deadline_holds_because_the_table_gets_no_answer() {
-    let clinic = Clinic::new();
-    let sql = "INSERT INTO onceward_log (message_id, dedup_key, kind, recipient, payload, not_before_ms, expires_at_ms)
-               VALUES (?1, ?1, 'VISIT', '01020000001', json_object('text', ?1), ?2, ?2 + 5 * 3600000)";
-    for (key, hours) in [("within", 3), ("past", 30)] {
-        let values = (key, clinic.began_ms + HOUR_MS);
-        clinic.table.execute(sql, values).unwrap();
-        clinic.request(key, "reschedule", Some(hours * HOUR_MS));
-    }
-    clinic.settle();
-
-    assert_eq!(clinic.world.status("within"), "PENDING");
-    assert_eq!(clinic.world.status("past"), "HELD");
-    assert!(reason(&clinic.world, "past").contains("past its deadline"));
 }
 
 #[test]

@@ -18,6 +18,7 @@ mod keep_first;
 mod keys;
 mod late_words;
 mod later_rows;
+mod latest_word;
 mod limits;
 mod memory;
 mod opt_outs;

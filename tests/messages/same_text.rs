@@ -87,3 +87,34 @@ fn a_cancellation_that_arrives_with_the_claim_of_its_replacement_comes_first() {
         .expect("created");
     world.ends(&world.insert("replacement"), "SENT", 1);
 }
+
+#[test]
+fn a_backlog_of_one_text_reaches_a_phone_once_and_a_record_without_one_every_time() {
+    let world = World::with("[limits]\nsame_text = '10m'\nper_recipient = '2/h'");
+    for days in (0..5).rev() {
+        let created = (world.now_ms() - days * 86_400_000).to_string();
+        let other_text = format!("'{days}'");
+        for (name, to, payload) in [
+            ("phone", "'01000000001'", "'{}'"),
+            ("record", "'store-1'", "'{}'"),
+            ("news", "'01000000002'", &other_text),
+        ] {
+            let columns = [
+                ("recipient", to),
+                ("payload", payload),
+                ("created_at_ms", &created),
+            ];
+            world.insert_with(&format!("{name}:{days}"), &columns);
+        }
+    }
+
+    let _agent = world.start();
+    wait("all are decided", || {
+        world.count("SENT") + world.count("HELD") == 15
+    });
+    let held = "SELECT DISTINCT recipient, substr(reason, 1, 15), count(*) FROM inbox WHERE status = 'HELD'";
+    assert_eq!(world.rows("inbox", held), "01000000001|LIMIT_SAME_TEXT|4");
+
+    world.skip(Duration::from_secs(601));
+    world.ends(&world.insert("later"), "SENT", 1);
+}

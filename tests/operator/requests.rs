@@ -286,6 +286,7 @@ fn an_action_changes_what_it_fits_and_nothing_else() {
             operator_hold: None,
             is_confirmed: false,
             sends_both: false,
+            held_for: None,
             held: None,
         };
         let tried = world.ask(change(action, true));
@@ -333,6 +334,7 @@ fn all_that_match_are_changed_in_batches() {
     let all = |action, given| {
         let all = Some(filter(given));
         world.ask(Change {
+            held_for: None,
             action,
             messages: vec![],
             all,

@@ -25,7 +25,7 @@ fn wait_for_correction(world: &World, server: &Server) -> String {
 
 #[test]
 #[ignore = "needs PostgreSQL"]
-fn among_several_agents_an_unclaimed_original_must_be_fetched_first() {
+fn among_several_agents_a_correction_brings_its_unclaimed_original() {
     let server = Server::start();
     let [world, other] = <[World; 2]>::try_from(agents(2, server.port, ""))
         .ok()
@@ -40,13 +40,7 @@ fn among_several_agents_an_unclaimed_original_must_be_fetched_first() {
     insert(&server, "Robert", 0);
     let robert = wait_for_correction(&world, &server);
 
-    let advice = format!("onceward hold {}", id_of(&server, "Bob"));
-    assert!(
-        world
-            .exits(1, &["release", "--replace", &robert])
-            .contains(&advice)
-    );
-    world.exits(0, &["hold", &id_of(&server, "Bob")]);
+    world.ends(&id_of(&server, "Bob"), "HELD", 0);
     wait("it is replaced", || {
         world.command(&["release", "--replace", &robert]).code == 0
     });
@@ -223,4 +217,30 @@ fn a_due_row_behind_a_reminder_of_next_week_is_reported_and_can_go_ahead() {
     world.exits(0, &["release", &confirmation]);
     world.ends(&confirmation, "SENT", 1);
     assert_eq!(server.count("PENDING"), 1);
+}
+
+#[test]
+#[ignore = "needs PostgreSQL"]
+fn a_return_during_an_outage_holds_the_replacement_that_has_fallen_due() {
+    let server = Server::start();
+    let world = agents(1, server.port, "").remove(0);
+    let agent = world.start();
+    insert(&server, "Bob", 5);
+    insert(&server, "Robert", 5);
+    let robert = wait_for_correction(&world, &server);
+    world.exits(0, &["reschedule", &robert, "--at", "1m"]);
+    wait("it is replaced", || {
+        world
+            .command(&["release", "--replace", &robert, "--yes"])
+            .code
+            == 0
+    });
+    wait("PostgreSQL knows that", || server.count("CANCELLED") == 1);
+    agent.kill();
+
+    insert(&server, "Bob", 5);
+    world.skip(std::time::Duration::from_secs(90));
+    let _agent = world.start();
+    wait("both are held", || world.count("HELD") == 2);
+    assert_eq!(world.requests(&robert), 0);
 }

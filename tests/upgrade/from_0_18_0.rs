@@ -83,6 +83,19 @@ fn the_job_that_its_agent_has_published_is_awaited() {
 }
 
 #[test]
+fn a_return_to_a_text_that_it_has_replaced_is_noticed() {
+    let world = world_with_mirror(RELEASE);
+    world.exits(0, &["pause"]);
+    let _agent = world.start();
+    let again = "INSERT INTO outbox (dedup_key, kind, recipient, payload, not_before_ms)
+                 SELECT dedup_key, kind, recipient, payload, not_before_ms FROM outbox WHERE dedup_key = 'moved'";
+    execute(&world.database("outbox"), again);
+
+    let returned = "SELECT status FROM inbox WHERE parent = 'moved' AND message_id GLOB 'ow-vr*'";
+    wait("it is held", || world.rows("inbox", returned) == "HELD");
+}
+
+#[test]
 fn its_list_can_be_updated() {
     let world = world_with_mirror(RELEASE);
     let _agent = world.start();

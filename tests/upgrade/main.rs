@@ -58,6 +58,6 @@ mod views;
 
 /// The current format version of each store. Release 0.1.0 wrote version 1.
 const INBOX_VERSION: u32 = 27;
-const OUTBOX_VERSION: u32 = 7;
+const OUTBOX_VERSION: u32 = 8;
 #[cfg(feature = "postgres")]
-const POSTGRES_VERSION: u32 = 5;
+const POSTGRES_VERSION: u32 = 6;

@@ -2,7 +2,7 @@
 //! upgrade from it under load.
 
 use crate::fixture::assert_requests;
-use crate::inspect::own_versions;
+use crate::inspect::{execute, own_versions};
 use crate::release::Release::{Current, Previous};
 use crate::support::wait;
 
@@ -58,6 +58,26 @@ fn a_downgrade_loses_nothing_and_sends_nothing_twice() {
     assert_requests(&world, &[&before, &in_flight, &waiting, &held]);
 }
 
+/// The changelog's steps for the way back from format 8 of a SQLite outbox.
+#[test]
+#[ignore = "needs the previous release"]
+fn the_previous_release_repairs_an_outbox_whose_version_was_set_back() {
+    let world = Previous.world("");
+    let held = world.insert("held");
+    Current.run(&world, &["hold", &held]);
+
+    let set_back = "UPDATE outbox_meta SET value = 7 WHERE key = 'schema'";
+    execute(&world.database("outbox"), set_back);
+    Previous.run(&world, &["migrate"]);
+    let agent = Previous.start(&world);
+    world.ends(&world.insert("earlier"), "SENT", 1);
+    agent.stop();
+
+    let _agent = Current.start(&world);
+    world.ends(&world.insert("later"), "SENT", 1);
+    world.ends(&held, "HELD", 0);
+}
+
 #[test]
 #[cfg(feature = "postgres")]
 #[ignore = "needs PostgreSQL and the previous release"]
@@ -98,8 +118,10 @@ fn its_agent_shares_an_outbox_until_it_is_refused_and_again_after_a_downgrade() 
 
     // The manual's step for a downgrade.
     server.sql(&format!(
-        "UPDATE onceward.schema_version SET oldest_agent = '{previous}'"
+        "UPDATE onceward.schema_version SET version = 5, oldest_agent = '{previous}'"
     ));
+    Previous.run(&latecomer, &["migrate"]);
+    server.sql("ALTER TABLE onceward.outbox_key DROP latest, DROP latest_ms");
     let _agent = Previous.start(&latecomer);
     send(&server, "last");
     assert_requests(&current, &["by-current"]);

@@ -214,8 +214,7 @@ fn a_future_version_stops_only_that_source() {
 
 #[test]
 #[ignore = "needs PostgreSQL and release 0.1.0"]
-fn old_agents_work_on_a_migrated_outbox_until_they_are_refused() {
-    const REFUSE: &[&str] = &["migrate", "shop", "--refuse-old-agents"];
+fn old_agents_work_until_the_outbox_is_migrated() {
     let server = fixture_server();
     let oldest_agent = || server.sql("SELECT oldest_agent FROM onceward.schema_version");
     let (old, current) = (
@@ -224,33 +223,17 @@ fn old_agents_work_on_a_migrated_outbox_until_they_are_refused() {
     );
     let agent = Old.start(&old);
     send(&server, "new");
-    Current.run(&current, &["migrate", "shop"]);
-    send(&server, "after-migrate");
-    agent.stop();
-    let agent = Old.start(&old);
-    send(&server, "after-restart");
-
     let old_id = server.sql("SELECT claimed_by FROM onceward.outbox WHERE message_id = 'new'");
-    let refusal = Current.refuses(&current, REFUSE);
-    assert!(
-        refusal.contains(&old_id) && refusal.contains("fixture:"),
-        "{refusal}"
-    );
+    let refusal = Current.refuses(&current, &["migrate", "shop"]);
+    assert!(refusal.contains(&old_id), "{refusal}");
     send(&server, "after-refusal");
     agent.stop();
 
-    // One old agent is upgraded, and the other one is retired.
+    // One old agent is upgraded, and the other one has long been stopped.
     let agent = Current.start(&old);
     send(&server, "after-upgrade");
-    let refusal = Current.refuses(&current, REFUSE);
-    assert!(
-        !refusal.contains(&old_id) && refusal.contains("fixture:"),
-        "{refusal}"
-    );
-    assert_eq!(oldest_agent(), "0.1.0");
-    Current.run(&old, &["source", "reassign", "shop", "--from", "fixture"]);
-    Current.run(&old, REFUSE);
-    assert_eq!(oldest_agent(), env!("CARGO_PKG_VERSION"));
+    Current.run(&old, &["migrate", "shop"]);
+    assert_eq!(oldest_agent(), "0.19.0");
     agent.stop();
 
     insert(&server, "last");
@@ -261,17 +244,7 @@ fn old_agents_work_on_a_migrated_outbox_until_they_are_refused() {
     let _agent = Current.start(&old);
     send(&server, "last");
     assert_requests(&latecomer, &[]);
-    assert_requests(
-        &old,
-        &[
-            "new",
-            "after-migrate",
-            "after-restart",
-            "after-refusal",
-            "after-upgrade",
-            "last",
-        ],
-    );
+    assert_requests(&old, &["new", "after-refusal", "after-upgrade", "last"]);
 }
 
 #[test]

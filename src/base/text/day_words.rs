@@ -39,6 +39,10 @@ impl DayWords {
         &self.0[0].0
     }
 
+    pub(crate) fn stems(&self) -> impl Iterator<Item = &str> {
+        self.0.iter().map(|(stem, _)| stem.as_str())
+    }
+
     /// Whether one of the words is this many days after the sending day.
     pub(crate) fn mean(&self, days: i32) -> bool {
         self.0.iter().any(|(_, meant)| *meant == days)

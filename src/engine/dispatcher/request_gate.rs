@@ -25,7 +25,7 @@ use self::stops::Stop;
 use crate::base::clock;
 use crate::store::inbox::actions::requests::BlockedMessage;
 use crate::store::inbox::{Turn, Waiting};
-use crate::store::outbox::sqlite::waiting::Corrections;
+use crate::store::outbox::requests::Corrections;
 use crate::store::outbox::waker::Waker;
 
 /// If the last read of the requests is older than this, no scheduled message may be claimed,

@@ -24,7 +24,7 @@ use crate::store::inbox::recovery::lost_rows;
 use crate::store::inbox::sources::followed_path::FollowedPath;
 use crate::store::inbox::{self, identity};
 use crate::store::outbox::follow::{
-    Copied, CopyRules, Edit, Mirror, Position, Review, SqliteLog, TABLE,
+    Copied, CopyRules, Edit, Mirror, Position, Review, SqliteLog, TABLE, disputed_reason,
 };
 use crate::store::outbox::sqlite::unused::Note;
 
@@ -97,8 +97,7 @@ impl Link {
         mirrored
     }
 
-    /// A followed row that was created up to this time may have been read before, so it is not
-    /// counted as a duplicate.
+    /// A followed row that was created up to this time may have been read before.
     pub(super) fn reviewed_until_ms(&self) -> Option<i64> {
         self.follower.as_ref()?.reviewed_until_ms
     }
@@ -218,10 +217,10 @@ impl Link {
         let source = self.source.name.clone();
         let disputed = ignored.disputed.clone();
         self.write(move |turn| {
-            for (dispute, key) in &disputed {
+            for key in &disputed {
                 let members = event_group::members(turn, &source, key)?;
                 let ids = Vec::from_iter(members.iter().map(|record| record.id));
-                turn.hold(&ids, &dispute.hold_reason())?;
+                turn.hold(&ids, &disputed_reason())?;
             }
             turn.note_unused(&source, &inputs)
         })?;

@@ -8,6 +8,8 @@ use crate::engine::dispatcher::NamesVersion;
 use crate::model::message::MessageId;
 use crate::policy::consent::OptOut;
 use crate::store::db::Transaction;
+use crate::store::inbox::actions::requests::{OutboxRequest, RequestedAction};
+use crate::store::inbox::queue::repeats::LaterRow;
 use crate::store::inbox::record::list_keys;
 use crate::store::inbox::rules::names::Names;
 use crate::store::inbox::{self, Turn};
@@ -43,18 +45,16 @@ impl Link {
         let named = Vec::from_iter(rows.iter().map(|row| self.named_destination(&row.message)));
 
         let dispatcher = &self.context.dispatcher;
+        let reviewed_until_ms = self.reviewed_until_ms();
         let mut judged = Vec::with_capacity(rows.len());
         for (row, opt_outs) in rows.into_iter().zip(opt_outs) {
-            judged.push(
-                self.context
-                    .intake
-                    .judge(row, &opt_outs, &dispatcher.health),
-            );
+            let later = as_later_row(&row, &requests, reviewed_until_ms);
+            let intake = &self.context.intake;
+            judged.push(intake.judge(row, later, &opt_outs, &dispatcher.health));
         }
 
         // A request that waited for its row is applied in the same turn, before any claim.
         let source = self.source.name.clone();
-        let reviewed_until_ms = self.reviewed_until_ms();
         let (ids, duplicates) = dispatcher.write_for(names_version, move |turn| {
             let store_all = || store(turn, &source, &judged);
             let ids = turn.with_requests(&source, &requests, &conflict_ids, store_all)?;
@@ -128,4 +128,26 @@ impl Link {
         };
         rows.iter().map(of_row).collect()
     }
+}
+
+/// Places a row among the unanswered `requests`, and among the rows that were read before.
+fn as_later_row(row: &Row, requests: &[OutboxRequest], reviewed_until_ms: Option<i64>) -> LaterRow {
+    let mut later = LaterRow {
+        may_be_read_again: true,
+        ..LaterRow::default()
+    };
+    let Place::Conflict(id) = row.place else {
+        return later;
+    };
+
+    later.may_be_read_again = Some(row.message.created_at_ms) <= reviewed_until_ms;
+    for request in requests {
+        if let Some(RequestedAction::Reschedule { not_before_ms }) = request.action
+            && request.dedup_key == row.message.dedup_key
+        {
+            later.proves_no_time = Some(id) <= request.last_conflict_id;
+            later.rescheduled_to_ms = Some(not_before_ms);
+        }
+    }
+    later
 }

@@ -7,10 +7,12 @@ use crate::base::health::{Health, Thread};
 use crate::base::{clock, kill};
 use crate::ingest::{render, route};
 use crate::model::content::Rendered;
+use crate::model::fingerprint::original_key;
 use crate::model::message::Message;
 use crate::model::reason::ReasonCode;
 use crate::policy::consent::{self, OptOut};
 use crate::policy::{self, Policy, Stage, Verdict};
+use crate::store::inbox::queue::repeats::LaterRow;
 use crate::store::inbox::{Arrival, InitialStatus};
 use crate::store::outbox::{Place, Row};
 
@@ -31,14 +33,27 @@ pub(super) struct Judged {
     /// Whether its route has `on_conflict = "keep_first"`. A shared outbox has made its key
     /// conflicts already, so this does not apply there.
     pub keeps_first: bool,
+    /// What its row says if it turns out to be a duplicate.
+    pub row: LaterRow,
 }
 
 impl Intake {
-    pub(super) fn judge(&self, row: Row, opt_outs: &[OptOut], health: &Health) -> Judged {
+    pub(super) fn judge(
+        &self,
+        row: Row,
+        later: LaterRow,
+        opt_outs: &[OptOut],
+        health: &Health,
+    ) -> Judged {
         let mut message = row.message;
         route::assign(&mut message, &self.routes);
 
         let (mut initial, rendered) = match row.initial {
+            Some(InitialStatus::Hold(holds)) if original_key(&message.dedup_key).is_some() => {
+                // The inbox compares a correction with its original as the customer would get them.
+                let (_, rendered) = self.examine_guarded(&message, &[], health);
+                (InitialStatus::Hold(holds), rendered)
+            }
             // The outbox has decided already, for example because the row is damaged.
             Some(initial) => (initial, None),
             None => self.examine_guarded(&message, opt_outs, health),
@@ -57,6 +72,7 @@ impl Intake {
             arrival: Arrival { message, initial },
             rendered,
             keeps_first,
+            row: later,
         }
     }
 

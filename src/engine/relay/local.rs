@@ -161,7 +161,15 @@ fn store(turn: &Turn<'_>, source: &str, new: &Judged) -> rusqlite::Result<Messag
         return Ok(first);
     }
 
-    let ingest = || turn.admit(source, &new.arrival, new.rendered.as_ref(), new.keeps_first);
+    let ingest = || {
+        turn.admit(
+            source,
+            &new.arrival,
+            new.rendered.as_ref(),
+            new.keeps_first,
+            Some(new.row),
+        )
+    };
     if new.arrival.initial.implies_doubt() {
         // The row is from before a restore, and `adopt` has not seen it.
         turn.adopt_late(ingest)

@@ -84,11 +84,13 @@ impl Link {
 
     /// Tells the gate which keys have a correction that is not ingested, unless it knows.
     fn announce_corrections(&mut self, began: RequestProgress) -> Result<(), RelayError> {
-        let gate = &self.context.dispatcher.requests;
-        if let Some(file) = self.outbox.as_file()
-            && gate.lacks_corrections(&self.source.name, began)
-        {
-            gate.await_corrections(&self.source.name, began, file.corrections()?);
+        let gate = self.context.dispatcher.requests.clone();
+        // A shared outbox's are claimed in no order, so only another read shows that none is left.
+        let must_read_again =
+            self.outbox.shared().is_some() && gate.awaits_corrections(&self.source.name);
+        if must_read_again || gate.lacks_corrections(&self.source.name, began) {
+            let found = self.request_table(|table| table.corrections())?;
+            gate.await_corrections(&self.source.name, began, found);
         }
         Ok(())
     }

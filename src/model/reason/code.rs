@@ -253,8 +253,7 @@ codes! {
     SourceUnusable = "SOURCE_UNUSABLE",
     /// The outbox's schema differs from the expected one.
     SourceDrift = "SOURCE_DRIFT",
-    /// The message's row was changed or deleted while the schema had drifted, or in a followed
-    /// table.
+    /// The message's row was changed or deleted, or a later row contradicts it.
     RowChanged = "ROW_CHANGED",
     /// An upload has a row that may speak against this message.
     RowInvalid = "ROW_INVALID",

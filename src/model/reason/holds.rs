@@ -113,7 +113,7 @@ impl ReasonCode {
             MayBeSent         => event(LiftedAlone, UnlessCaused),
             // See also `Holds::OF_AGENT`.
             Hold              => event(Lifted, UnlessCaused),
-            RowChanged        => event(Lifted, UnlessCaused),
+            RowChanged        => event(Kept, UnlessCaused),
             NewJob            => event(Lifted, UnlessCaused),
             OtherContent      => event(LiftedIfOnlyVersion, UnlessCaused),
             TextCorrected     => event(LiftedIfOnlyVersion, UnlessCaused),
@@ -124,11 +124,11 @@ impl ReasonCode {
             RowInvalid | RefusedInList
                             => rule(Kept,   Rule::OtherLists,      &[Resend, Release, Return, Retry][..]),
             ListHold        => rule(Lifted, Rule::WholeList,       &[Upload, Return, Claim]),
-            OtherSource     => rule(Lifted, Rule::OtherSources,    &[Ingest, Resend, Release, Return]),
+            OtherSource     => rule(Kept,   Rule::OtherSources,    &[Ingest, Resend, Release, Return]),
             MockVendor      => rule(Lifted, Rule::Mocks,           &[Ingest, Resend, Return]),
             NumberCorrected => rule(Kept,   Rule::CorrectedNumber, &[Release, Return, Retry]),
             OtherRegion     => rule(Kept,   Rule::OtherRegion,     &[Resend, Release, Return, Rendered]),
-            DayPassed       => rule(Lifted, Rule::DayPassed,       &[Resend, Release, Return, Claim]),
+            DayPassed       => rule(Kept,   Rule::DayPassed,       &[Resend, Release, Return, Claim]),
 
             Consent | OptOuts | Environment | Deadline | Window | QuietHours | MaxAge | Clock
             | KindWaits | NoRoute | NoDestination | Damaged | TooLong | InvalidRecipient

@@ -6,6 +6,10 @@ pub(crate) const UNDELIVERED: &str = "UNDELIVERED: the vendor has reported that 
 /// Holds a message that was fetched from a shared outbox, until the action that fetched it is
 /// applied.
 pub(crate) const FETCHED: &str = "HOLD: fetched from the shared outbox";
+/// The reason that PostgreSQL's trigger gives to a row with a content that its key has had before.
+pub(crate) const REPEAT: &str = "OTHER_CONTENT: it repeats an earlier row with its dedup_key";
+/// The audit note of a release that follows from a decision on another version.
+pub(crate) const FREED: &str = "decided on its correction";
 /// A `GLOB` pattern for the reason of a message that waits until a job has read its customer's flag.
 pub(crate) const WAITS_FOR_FLAG: &str = "JOB_WAIT: the job *";
 /// The same, only if the job refuses the message so far.

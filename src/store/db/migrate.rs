@@ -75,6 +75,7 @@ pub(crate) const OUTBOX: Store = Store {
         include_str!("migrations/outbox/0005_column_types.sql"),
         include_str!("migrations/outbox/0006_priority.sql"),
         include_str!("migrations/outbox/0007_status_guard.sql"),
+        include_str!("migrations/outbox/0008_repeats.sql"),
     ]),
 };
 
@@ -88,12 +89,13 @@ pub(crate) const SUPPRESS_LOG: &str = include_str!("migrations/outbox/0003_suppr
 
 /// The migrations of the shared outbox. The relay must keep working with every version. Agents of
 /// release 0.2.0 or later stop at a version that they do not know, so each migration of a later
-/// release begins with `PERFORM onceward.require_agents('RELEASE')`.
+/// release begins as that to version 6 does, and fails while an older agent runs.
 pub(crate) const POSTGRES: Migrations = Migrations(&[
     include_str!("migrations/postgres/0002_schema_version.sql"),
     include_str!("migrations/postgres/0003_requests.sql"),
     include_str!("migrations/postgres/0004_orm_inserts.sql"),
     include_str!("migrations/postgres/0005_pauses_and_reports.sql"),
+    include_str!("migrations/postgres/0006_repeats.sql"),
 ]);
 
 /// The SQL of a store's migrations. The first entry leads to version 2.

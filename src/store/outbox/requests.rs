@@ -1,6 +1,8 @@
 //! The relay's view of the table `outbox_request`. An unmigrated outbox lacks this table, but the
 //! relay still writes cancellations and new send times ([`Revised`]s) to the rows of `outbox`.
 
+use std::collections::HashSet;
+
 use crate::store::db::DbError;
 use crate::store::inbox::actions::requests::{Answer, OutboxRequest, Revised, VALID_TIMES};
 
@@ -15,10 +17,21 @@ pub enum Selection<'a> {
     Keys(&'a [&'a str]),
 }
 
+/// The keys that have a later row, at one moment.
+#[derive(Default)]
+pub struct Corrections {
+    pub(crate) keys: HashSet<String>,
+    /// In `outbox_conflict`, whose rows are ingested in the order of their ids, and this one last.
+    pub(crate) last_row: i64,
+}
+
 /// Reads and answers requests.
 pub trait RequestTable {
     /// The requests that this agent has to apply, in commit order for each key.
     fn unanswered(&mut self, selection: Selection<'_>) -> Result<Vec<OutboxRequest>, DbError>;
+
+    /// The keys that have a later row which is not ingested yet.
+    fn corrections(&mut self) -> Result<Corrections, DbError>;
 
     /// Writes answers and the resulting row changes (`revisions`) in one transaction. Returns how
     /// many answers were written.

@@ -430,7 +430,7 @@ pub(crate) const OUTBOX: &[Table] = &[
         "INSERT INTO main.outbox_meta SELECT key, value FROM replaced.outbox_meta WHERE key GLOB 'revision:*'
          ON CONFLICT DO UPDATE SET value = merged_revision(value, excluded.value);
          INSERT OR IGNORE INTO main.outbox_meta SELECT key, value FROM replaced.outbox_meta WHERE key GLOB 'correction:*' OR key GLOB 'unused:*' OR key GLOB 'disputed:*'
-             OR key GLOB 'retimed:*' OR key GLOB 'refusals:*'",
+             OR key GLOB 'repeated:*' OR key GLOB 'refusals:*'",
     ))),
 ];
 

@@ -61,5 +61,6 @@ fn reschedule(call: &Call<'_>) -> Result<Answer, Refusal> {
         not_before_ms,
         source,
         note,
+        is_from_application: true,
     })
 }

@@ -59,6 +59,9 @@ impl Visit<'_> {
         if self.is_fixed(one, story.offers("release")) {
             reason = reason.map(|reason| words.fixed(&reason));
         }
+        if let Some(returned) = self.explain_return(one)? {
+            reason = Some(returned.into());
+        }
         if let Some(why) = self.why_undelivered(&*self.operator.read()?, one)? {
             reason = Some(full_stop(&why));
         }
@@ -82,7 +85,7 @@ impl Visit<'_> {
             None
         };
         let beside = match conflict {
-            None if sends && plan.has_other_versions => Some(self.versions_beside(&plan)?),
+            None if sends && plan.has_other_versions => Some(self.versions_beside(one, &plan)?),
             _ => None,
         };
         let still_waiting = if path == "/cancel" {

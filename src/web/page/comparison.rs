@@ -19,6 +19,7 @@ use crate::operations::messages::actions::correction::Part;
 use crate::operations::messages::queries::named::Found;
 use crate::operations::messages::queries::show::Story;
 use crate::store::inbox::Record;
+use crate::store::inbox::rules::latest::newer_versions;
 
 /// After this time, a comparison marks more than it has to.
 const DIFF_TIMEOUT: Duration = Duration::from_millis(200);
@@ -104,7 +105,7 @@ impl Visit<'_> {
         Ok(context! {
             original => self.describe_version(&old, &new, old_text, old_data)?,
             correction => self.describe_version(&new, &old, new_text, new_data)?,
-            is_older => old.record.is_conflict() && new.record.id < old.record.id,
+            is_older => newer_versions(&*self.operator.read()?, &new.record)?.iter().any(|newer| newer.id == old.record.id),
             differs => differs.join(", "),
             parts => Serde(&parts),
         })

@@ -18,10 +18,10 @@ use crate::store::inbox::Record;
 use crate::store::inbox::record::event_group;
 use crate::store::inbox::rules::handled::is_result_handled;
 use crate::store::inbox::rules::holds::corrected::{self, Decided, Freed};
-use crate::store::inbox::rules::lost_fallback;
 use crate::store::inbox::rules::resend::{Proof, eligibility, forbidding_bulk_resend};
 use crate::store::inbox::rules::skips::has_matched_cancellation;
 use crate::store::inbox::rules::versions::{self, OtherVersions, Standing};
+use crate::store::inbox::rules::{latest, lost_fallback};
 
 /// Whether a message reuses a key. The key has no fingerprint if the original never reached this
 /// agent, so the reason counts too.
@@ -119,15 +119,27 @@ impl Visit<'_> {
         self.show(&show).map(Some)
     }
 
-    /// The newest held correction that came after this one. A replacement would cancel it.
+    /// The latest version, if that is another one and on hold. A replacement would cancel it.
     fn newer_correction_url(&self, message: &Summary) -> Result<Option<String>, Refusal> {
         let Some(record) = self.record_of(message)? else {
             return Ok(None);
         };
 
-        let later = event_group::later_versions(&*self.operator.read()?, &record)?;
-        let newest = later.into_iter().rfind(Record::is_held_conflict);
+        let newer = latest::newer_versions(&*self.operator.read()?, &record)?;
+        let newest = newer.into_iter().rfind(|one| one.status == Status::Held);
         Ok(newest.map(|one| self.message_url(one.message.message_id.as_str())))
+    }
+
+    /// Replaces the reason of a hold that says that this version is out of date, once it is not.
+    pub(super) fn explain_return(&self, message: &Summary) -> Result<Option<&str>, Refusal> {
+        let Some(record) = self.record_of(message)? else {
+            return Ok(None);
+        };
+        let is_wanted = latest::is_wanted_again(&*self.operator.read()?, &record)?;
+        Ok(is_wanted.then(|| self.words.say(
+            "The application has gone back to this version, so it is the latest. Another version is still on hold.",
+            "프로그램에서 이 내용으로 되돌렸으므로 이 메시지가 최신입니다. 다른 버전은 아직 확인 대기 중입니다.",
+        )))
     }
 
     /// `None` unless the message is in this agent's inbox.

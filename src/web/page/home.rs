@@ -15,13 +15,14 @@ use super::words::{full_stop, say};
 use crate::model::condition::DestinationCondition;
 use crate::model::lifecycle::Status;
 use crate::model::problem::{ProblemKind, Severity};
-use crate::model::reason::ReasonCode;
+use crate::model::reason::{Holds, ReasonCode};
 use crate::operations::destinations::status::DestinationStatus;
 use crate::operations::messages::queries::queue::{Extent, Page};
 use crate::operations::{Action, Refusal};
 use crate::store::inbox::Load;
 use crate::store::inbox::queries::attention::{self, Undecided};
 use crate::store::inbox::queries::usage::Results;
+use crate::store::inbox::rules::holds::corrected::waits_only_for_correction;
 use crate::store::inbox::rules::views::COUNT_MAX;
 use crate::wording::buttons::Button;
 use crate::wording::messages::{self, Trouble};
@@ -139,6 +140,8 @@ impl Visit<'_> {
             .oldest_ms
             .map(|ms| words.long_span(words.now_ms - ms));
         let is_busy = |load: &Load| load.waiting + load.sending > 0;
+        let (causes, paired) = self.causes()?;
+        let counts = all.problems.iter().filter_map(|problem| problem.count);
         let values = context! {
             destinations => destinations.collect::<Vec<_>>(),
             is_idle => all.destinations.iter().all(|one| one.sends() && one.load.waiting == 0),
@@ -153,9 +156,9 @@ impl Visit<'_> {
             chart => self.chart()?,
             problems => cards,
             unused => self.unused_rows(&all.unused_input)?,
-            causes => Serde(self.causes()?),
+            causes => Serde(causes),
             broken => all.unusable_sources().join(", "),
-            to_check => all.problems.iter().filter_map(|problem| problem.count).sum::<u32>(),
+            to_check => counts.sum::<u32>().saturating_sub(paired),
             has_warnings,
         };
         Ok(self.render("home.html", values))
@@ -197,14 +200,24 @@ impl Visit<'_> {
         Some(full_stop(&text))
     }
 
-    fn causes(&self) -> Result<Vec<Cause>, Refusal> {
+    /// The causes, and the number of held originals that they leave to their corrections. Such a pair
+    /// needs only one decision.
+    fn causes(&self) -> Result<(Vec<Cause>, u32), Refusal> {
         let mut causes = Vec::new();
+        let mut paired = 0;
         // Query each state separately: after a restore, thousands of HELD messages would hide the
         // others.
         for status in states_of("needs") {
-            causes.extend(self.causes_of(status)?);
+            let mut all = attention::undecided(&*self.operator.read()?, status, COUNT_MAX)?;
+            let is_cut = all.len() == COUNT_MAX as usize;
+            let is_paired = |one: &mut Undecided| {
+                one.has_held_correction
+                    && waits_only_for_correction(Holds::parse(Some(&one.reason)))
+            };
+            paired += all.extract_if(.., is_paired).count() as u32;
+            causes.extend(self.causes_of(status, &all, if is_cut { "+" } else { "" })?);
         }
-        Ok(causes)
+        Ok((causes, paired))
     }
 
     /// Groups messages by the id of their cause. The group after [`CAUSES_MAX`] has all the rest.
@@ -232,17 +245,15 @@ impl Visit<'_> {
     }
 
     /// Counts the messages with this status by their cause, and shows the newest of each.
-    fn causes_of(&self, status: Status) -> Result<Vec<Cause>, Refusal> {
+    fn causes_of(
+        &self,
+        status: Status,
+        all: &[Undecided],
+        more: &str,
+    ) -> Result<Vec<Cause>, Refusal> {
         let words = self.words;
-        let all = attention::undecided(&*self.operator.read()?, status, COUNT_MAX)?;
-        let more = if all.len() == COUNT_MAX as usize {
-            "+"
-        } else {
-            ""
-        };
-
         let mut causes = Vec::new();
-        for (index, (id, members)) in self.by_cause(&all).into_iter().enumerate() {
+        for (index, (id, members)) in self.by_cause(all).into_iter().enumerate() {
             let ids = Vec::from_iter(members.iter().map(|one| one.id));
             let page = Page::of_ids(self.operator, &ids, None, Extent::of(ROWS_PER_CAUSE as u32))?;
             let mut messages = self.concealed(page).messages;

@@ -10,14 +10,27 @@ use super::conflict::is_conflict;
 use super::words::full_stop;
 use super::{Visit, redirect};
 use crate::model::lifecycle::Status;
+use crate::model::reason::Holds;
 use crate::operations::messages::actions::outcome::Changed;
 use crate::operations::messages::actions::stops::Stop;
+use crate::operations::messages::actions::wrong_text::WrongText;
 use crate::operations::messages::queries::queue::Extent;
 use crate::operations::{Action, Change, Filter, Queue, Refusal};
 use crate::store::inbox::rules::views::COUNT_MAX;
 
 /// Messages per step. The script submits the next step; without JavaScript, the user does.
 const STEP: u32 = 1_000;
+
+/// The hold that all messages of a group from the home page have, if "Send all" would otherwise keep it.
+pub(super) fn shared_hold(selection: &Filter) -> Option<WrongText> {
+    let reasons = selection.reasons.as_ref()?;
+    let mut holds = reasons
+        .iter()
+        .map(|(_, reason)| WrongText::among(&Holds::parse(Some(reason))));
+
+    let hold = *holds.next()?.first()?;
+    holds.all(|others| others.contains(&hold)).then_some(hold)
+}
 
 impl Visit<'_> {
     pub(super) fn ask_about_all(&self) -> Result<Answer, Refusal> {
@@ -30,6 +43,7 @@ impl Visit<'_> {
         let change = Change {
             action,
             all: Some(selection.clone()),
+            held_for: shared_hold(&selection).filter(|_| action == Action::Release),
             dry_run: true,
             ..Change::default()
         };
@@ -82,7 +96,9 @@ impl Visit<'_> {
             still_held => plan.still_held,
             new_holds => self.describe_new_holds(&plan),
             oldest_days => plan.oldest_days,
-            conflicts => plan.conflicts,
+            has_other_versions => plan.has_other_versions,
+            risk => change.held_for.map(|hold| self.remark(&hold.risk())),
+            kept => Vec::from_iter(plan.kept.iter().map(|(hold, count)| context! { count, risk => self.remark(&hold.risk()) })),
             may_repeat => !cancels && plan.may_repeat > 0,
             unverified => plan.unverified,
             then => self.words.all_stopped(&self.overview).map(full_stop),
@@ -125,6 +141,7 @@ impl Visit<'_> {
             let change = Change {
                 action,
                 messages,
+                held_for: shared_hold(&selection).filter(|_| action == Action::Release),
                 ..Change::default()
             };
             change.run_as_step(self.operator, &self.login.who, &selection)?
@@ -132,6 +149,7 @@ impl Visit<'_> {
 
         let done = number("done").unwrap_or(0) + i64::from(step.changed);
         let left = number("left").unwrap_or(0) + i64::from(step.left + step.still_held);
+        let freed = number("freed").unwrap_or(0) + i64::from(step.freed_originals);
         let of = number("of").unwrap_or(done).max(done);
         let goes_on = page.next.is_some();
         // What somebody has released since the question no longer matches, and may have gone.
@@ -149,6 +167,7 @@ impl Visit<'_> {
             ("of", of),
             ("done", done),
             ("left", left),
+            ("freed", freed),
             ("after", after),
             ("unverified", i64::from(unverified)),
         ];
@@ -159,7 +178,7 @@ impl Visit<'_> {
         };
 
         let values = context! {
-            goes_on, done, left, of, back,
+            goes_on, done, left, freed, of, back,
             cancels => action == Action::Cancel,
             fields => fields.to_vec(),
         };

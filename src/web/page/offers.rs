@@ -1,6 +1,7 @@
 //! Whether to offer "Send" and "Send again". The page shows no button that the action would refuse.
 
 use super::Visit;
+use super::many::shared_hold;
 use crate::model::lifecycle::Status;
 use crate::model::reason::ReasonCode;
 use crate::operations::messages::actions::change::way_to_send;
@@ -65,10 +66,12 @@ impl Visit<'_> {
             selection.states = Action::Release.states().to_vec();
         }
         let reader = self.operator.read()?;
-        let versions = Versions::new(VersionRule::Newest(Lift::InBulk));
+        let hold = shared_hold(&selection);
+        let lift = hold.map_or(Lift::InBulk, |hold| Lift::Only(hold.code()));
+        let versions = Versions::new(VersionRule::Newest(lift));
         self.any(&selection, |record| {
             way_to_send(record, self.operator) == Some(Action::Release)
-                && !is_kept_in_bulk(record)
+                && (hold.is_some() || !is_kept_in_bulk(record))
                 && versions.allow(&reader, record, &self.operator.settings) == Ok(true)
         })
     }

@@ -59,6 +59,7 @@ impl Visit<'_> {
         }
 
         let request = Reschedule {
+            is_from_application: false,
             message: id.to_owned(),
             not_before_ms,
             source: None,

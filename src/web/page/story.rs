@@ -16,6 +16,7 @@ use crate::operations::messages::queries::list_origin::is_kept_by_job;
 use crate::operations::messages::queries::named::Found;
 use crate::operations::messages::queries::queue::Summary;
 use crate::operations::messages::queries::show::Story;
+use crate::operations::messages::queries::story::Choice;
 use crate::operations::messages::queries::successor::Successor;
 use crate::operations::{Action, Refusal, Show};
 use crate::store::inbox::record::event_group;
@@ -52,6 +53,9 @@ impl Visit<'_> {
         let mut why = full_stop(&words.reason(one.reason.as_deref()));
         if self.is_fixed(one, can("release")) {
             why = words.fixed(&why);
+        }
+        if let Some(returned) = self.explain_return(one)? {
+            why = returned.into();
         }
         let is_corrected = story
             .successor
@@ -115,6 +119,7 @@ impl Visit<'_> {
             is_kept => one.status.needs_a_person(),
             asked => words.day(asked) + &words.time(asked, words.say(", %H:%M:%S", " %H:%M:%S")),
             can_release => can("release") && !one.opted_out,
+            can_replace => story.you_can.iter().any(Choice::replaces),
             can_cancel => can("cancel"),
             can_hold => can("hold"),
             can_reschedule => can("reschedule") && !one.opted_out,

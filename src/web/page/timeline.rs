@@ -348,6 +348,16 @@ impl Visit<'_> {
                 "명단을 다시 올려 이 안내가 맞지 않게 됨"
             ),
             Some(Did::Hold) => say!(words, "put it on hold", "확인 대기로 돌림"),
+            Some(Did::Correct) => say!(
+                words,
+                "sent another version, so this one was held for a decision",
+                "다른 버전을 보내, 이 메시지는 확인 대기"
+            ),
+            Some(Did::Release) if action.note.as_deref() == Some(markers::FREED) => say!(
+                words,
+                "decided on its correction, which ended that hold",
+                "고친 메시지를 처리해 확인 대기 해제"
+            ),
             Some(Did::Release) => say!(words, "decided to send it", "보내기로 결정"),
             Some(Did::Cancel) => say!(words, "cancelled it", "보내지 않기로 결정"),
             Some(Did::LateCancel) => {
@@ -414,7 +424,7 @@ impl Visit<'_> {
 
         let who = words.person(&action.who);
         let note = match action.note.as_deref() {
-            None | Some(OUTDATED) => None,
+            None | Some(OUTDATED | markers::FREED) => None,
             Some(markers::ASKED) => Some(words.say("asked the vendor", "업체에 직접 확인")),
             Some(note) => Some(notes::translate(words.language(), note)),
         };

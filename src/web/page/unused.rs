@@ -8,7 +8,9 @@ use super::words::{Words, say};
 use crate::base::text::format;
 use crate::base::text::pattern::captures;
 use crate::model::recipient::masked_by_part;
-use crate::model::unused::{EMPTY_BODY, LEFT_TO_OTHER_LIST, NEEDS_UPDATE, UNCOVERED, UnusedInput};
+use crate::model::unused::{
+    EMPTY_BODY, LEFT_TO_OTHER_LIST, NEEDS_UPDATE, RETURNED, UNCOVERED, UnusedInput,
+};
 use crate::operations::Refusal;
 use crate::operations::text::words::sentence;
 use crate::service::unused;
@@ -127,6 +129,9 @@ fn korean_cause(input: &UnusedInput) -> String {
     }
     if input.cause == LEFT_TO_OTHER_LIST {
         return "다른 명단에 같은 날 같은 번호로 가는 같은 내용이 있어 일부 행을 보내지 않았습니다. 둘 다 보내려면 구분 열이 있는 명단 하나로 보내거나 내용을 바꿔 주세요".into();
+    }
+    if input.cause == RETURNED {
+        return "이미 발송되었을 수 있는 내용으로 되돌아갔지만, 고객은 그 뒤에 고친 내용도 받습니다. 다시 알리려면 새 키로 보내야 합니다".into();
     }
     if input.cause == UNCOVERED {
         return "일부 행의 메시지를 대신 보내기로 한 명단에서 그 메시지가 취소되었습니다. 이 명단을 다시 올려 주세요".into();

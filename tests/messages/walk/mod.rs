@@ -94,7 +94,7 @@ const ROWS: &[Row] = &[
         cause: |shop| shop.sql("UPDATE onceward_log SET not_before_ms = not_before_ms + 1000"),
         // Only the row of a scheduled message is read again, which neither a copy nor a list has. After a
         // dead disk, the changed row is the only one known.
-        sent_by: &[Resend, ListUpdate, BulkRelease, Adopt],
+        sent_by: &[Resend, ListUpdate, Adopt],
         ..ROW
     },
     Row {
@@ -117,7 +117,7 @@ const ROWS: &[Row] = &[
             shop.run(&["release", "twin-unknown"]);
         },
         // No other source has a list's keys.
-        sent_by: &[ListUpdate, BulkRelease],
+        sent_by: &[ListUpdate],
         ..ROW
     },
     Row {
@@ -166,7 +166,7 @@ const ROWS: &[Row] = &[
         code: "DAY_PASSED",
         cause: |shop| shop.world.skip(Duration::from_secs(26 * 3_600)),
         // The correction is not late, and a list decides by its own deadline.
-        sent_by: &[Correction, ListUpdate, BulkRelease],
+        sent_by: &[Correction, ListUpdate],
         ..ROW
     },
     Row {

@@ -51,7 +51,7 @@ fn a_conflict_shows_its_original_and_says_that_both_go_out() {
     assert!(
         browser
             .get("/release?show=HELD")
-            .contains("another version waits or has gone")
+            .contains("another version waits, has gone or is newer")
     );
 
     let both = text(&browser.post("/message", &format!("id={conflict}")).body);
@@ -361,4 +361,136 @@ fn korean_screens_are_neutral_about_a_conflict_and_omit_the_note_of_its_replacem
         home.contains("두 메시지를 비교") && !home.contains("맞는지"),
         "{home}"
     );
+}
+
+/// Queues a text for two hours from now.
+fn schedule(page: &Page, key: &str, words: &str) -> String {
+    let time = (page.world.now_ms() + 7_200_000).to_string();
+    let payload = format!(r#"'{{"text":"{words}"}}'"#);
+    let id = page
+        .world
+        .insert_with(key, &[("not_before_ms", &time), ("payload", &payload)]);
+    let left = "SELECT id FROM outbox_conflict UNION SELECT id FROM outbox WHERE status IN ('PENDING', 'PUBLISHING')";
+    wait("it is ingested", || {
+        page.world.rows("outbox", left).is_empty()
+    });
+    id
+}
+
+/// Returns the IDs of both versions.
+fn correct(page: &Page, key: &str) -> [String; 2] {
+    let original = schedule(page, key, "At 14:00");
+    schedule(page, key, "At 15:30");
+    let correction = format!("SELECT message_id FROM inbox WHERE parent = '{key}'");
+    [original, page.world.rows("inbox", &correction)]
+}
+
+#[test]
+fn the_version_that_the_application_has_gone_back_to_is_the_one_to_send() {
+    let page = Page::with(|_| {});
+    let [original, correction] = correct(&page, "VISIT:7");
+    let browser = page.log_in(&[]);
+    let question = browser.get(&format!("/replace?id={correction}"));
+    schedule(&page, "VISIT:7", "At 14:00");
+
+    // The answer to a question from before the return.
+    let (_, seen) = question.split_once(r#"name="seen" value=""#).unwrap();
+    let seen = seen.split('"').next().unwrap();
+    browser.post("/replace", &format!("id={correction}&seen={seen}"));
+    assert_eq!(page.world.count("HELD"), 2);
+
+    let html = browser.get(&format!("/message?id={correction}"));
+    for words in [
+        "This one (older)",
+        "A newer version is on hold",
+        "has taken this correction back",
+    ] {
+        assert!(text(&html).contains(words), "{words}: {}", text(&html));
+    }
+    let html = text(&browser.get(&format!("/message?id={original}")));
+    assert!(
+        html.contains("has gone back to this version") && html.contains("Send this one instead"),
+        "{html}"
+    );
+    assert!(!html.contains("out of date"), "{html}");
+
+    browser.post("/replace", &format!("id={original}"));
+    assert_eq!(
+        [&original, &correction].map(|id| page.world.status(id)),
+        ["PENDING", "CANCELLED"]
+    );
+}
+
+#[test]
+fn a_held_pair_is_one_decision_and_its_original_tells_what_has_happened_to_it() {
+    let page = Page::with(|_| {});
+    let [original, _] = correct(&page, "VISIT:7");
+    let browser = page.log_in(&[]);
+    let home = browser.get("/");
+    assert!(
+        text(&home).contains("1 message needs attention") && !home.contains(&original),
+        "{home}"
+    );
+
+    let question = browser.get("/cancel?show=HELD");
+    let (_, as_of) = question.split_once(r#"name="as_of" value=""#).unwrap();
+    let as_of = as_of.split('"').next().unwrap();
+    let result = text(
+        &browser
+            .post("/cancel?show=HELD", &format!("as_of={as_of}"))
+            .body,
+    );
+    assert!(result.contains("1 original goes instead"), "{result}");
+
+    let story = text(&browser.get(&format!("/message?id={original}")));
+    assert!(
+        story.contains("so this one was held") && story.contains("decided on its correction"),
+        "{story}"
+    );
+    assert!(!story.contains("decided to send it"), "{story}");
+}
+
+#[test]
+fn send_all_does_not_warn_of_a_cancelled_original_and_leaves_a_changed_row_to_its_group() {
+    let page = Page::with(|_| {});
+    let [original, _] = correct(&page, "VISIT:7");
+    page.world.exits(0, &["cancel", &original]);
+    let moved: [String; 4] = std::array::from_fn(|number| {
+        let key = format!("MOVED:{number}");
+        for days in [1, 8] {
+            let time = (page.world.now_ms() + days * 86_400_000).to_string();
+            page.world.insert_with(&key, &[("not_before_ms", &time)]);
+        }
+        page.world.rows(
+            "outbox",
+            &format!("SELECT message_id FROM outbox WHERE dedup_key = '{key}'"),
+        )
+    });
+    wait("all are held", || page.world.count("HELD") == 5);
+
+    let browser = page.log_in(&[]);
+    let question = text(&browser.get("/release?show=HELD"));
+    assert!(
+        question.contains("Send 1 message?") && question.contains("4 will stay on hold"),
+        "{question}"
+    );
+    assert!(!question.contains("both can go out"), "{question}");
+
+    let home = browser.get("/");
+    let (_, cause) = home.split_once("show=HELD&amp;cause=").unwrap();
+    let group = format!("show=HELD&cause={}", cause.split('"').next().unwrap());
+    assert!(browser.get(&format!("/list?{group}")).contains("/release?"));
+    let question = browser.get(&format!("/release?{group}"));
+    assert!(
+        text(&question).contains("has changed, moved or cancelled"),
+        "{question}"
+    );
+
+    let (_, as_of) = question.split_once(r#"name="as_of" value=""#).unwrap();
+    browser.post(
+        &format!("/release?{group}"),
+        &format!("as_of={}", as_of.split('"').next().unwrap()),
+    );
+    assert_eq!(moved.map(|id| page.world.status(&id)), ["PENDING"; 4]);
+    assert_eq!(page.world.count("HELD"), 1);
 }

@@ -1,10 +1,10 @@
 //! Keeps a message from overtaking its correction, which may have another number.
 //!
 //! A correction can be behind a backlog. So at a start, and when a pause ends, the relay first reads
-//! the keys of an outbox file's corrections. Only the messages with those keys wait for the backlog.
+//! the keys of an outbox's corrections. Only the messages with those keys wait for the backlog.
 
 use super::{RequestGate, RequestProgress, SourceGate};
-use crate::store::outbox::sqlite::waiting::Corrections;
+use crate::store::outbox::requests::Corrections;
 
 impl RequestGate {
     /// Whether the relay must read the keys in the round that `began`.
@@ -12,6 +12,10 @@ impl RequestGate {
         self.with(source, |gate| {
             !gate.knows_corrections && gate.is_current(began)
         })
+    }
+
+    pub(crate) fn awaits_corrections(&self, source: &str) -> bool {
+        self.with(source, |gate| !gate.corrections.keys.is_empty())
     }
 
     pub(crate) fn await_corrections(

@@ -35,6 +35,8 @@ use crate::store::db::pool::Reader;
 use crate::store::inbox::record::doubt::Cause;
 use crate::store::inbox::record::list_keys;
 use crate::store::inbox::rules::holds::{self, Context};
+use crate::store::inbox::rules::latest::is_taken_back;
+use crate::store::inbox::rules::skips::Bulk;
 use crate::store::inbox::rules::versions::{OtherVersions, cancelled_original};
 use crate::store::inbox::{self, By, Did, Move, Record, Turn};
 
@@ -173,6 +175,11 @@ impl Changes<'_> {
     ) -> Result<Result<Planned, Outcome>, Refusal> {
         let versions = self.versions;
         let settings = &self.operator.settings;
+        if self.by.did == Did::Release.as_str()
+            && matches!(&versions.rule, VersionRule::Newest(lift) if lift.is_in_bulk())
+        {
+            done.count_kept(&record);
+        }
         let change = match (self.plan)(inbox, &record) {
             Ok(change) => change,
             Err(why) => return Ok(Err(refused(inbox, record.id, why, versions)?)),
@@ -222,7 +229,6 @@ impl Changes<'_> {
         done.oldest_days = done.oldest_days.max(days.try_into().unwrap_or(0));
         done.may_repeat += u32::from(may_repeat);
         done.unverified += u32::from(is_unverified);
-        done.conflicts += u32::from(record.is_conflict());
         done.has_list_rows |= record.message.dedup_key.starts_with(list_keys::PREFIX)
             && record.status != Status::Pending;
         Ok(Ok(planned))
@@ -365,6 +371,9 @@ impl Planned {
         // Another version may have been claimed or released since the plan.
         let is_replacement = matches!(versions.rule, VersionRule::Replace);
         if is_replacement && OtherVersions::of(turn, &record)?.obstacle().is_some() {
+            return outdated();
+        }
+        if versions.bulk == Some(Bulk::Replace) && is_taken_back(turn, &record)? {
             return outdated();
         }
         if change.to == Status::Pending && !versions.allow(turn, &record, settings)? {

@@ -1,10 +1,9 @@
 //! `cancel`: finds the selected messages, and reports what [`Turn::cancel`] did to each.
 //!
 //! A cancellation applies to a message's *event*: the message, and the copies and conflicts that
-//! its name stands for. A held key conflict is left alone unless it is the target itself, because
-//! it may be a correction.
+//! its name stands for. A key stands for all of them, as in an application's request.
 
-use std::collections::{BTreeMap, BTreeSet, HashSet};
+use std::collections::{BTreeSet, HashSet};
 
 use rusqlite::Connection;
 
@@ -22,6 +21,7 @@ use crate::operations::{Kind, Operator, Refusal};
 use crate::store::inbox::actions::requests::Cancellation;
 use crate::store::inbox::record::event_group;
 use crate::store::inbox::rules::holds::corrected::waits_only_for_correction;
+use crate::store::inbox::rules::latest::newer_versions;
 use crate::store::inbox::{self, By, Fact, Filter, Record, Turn};
 use crate::store::outbox::batches::{Definition, relying_on, uncover};
 
@@ -42,8 +42,8 @@ pub(super) struct Canceller<'a> {
     in_doubt: u32,
     /// Messages that were not named, and that are in flight or in ERROR.
     started: u32,
-    /// The ids of the held key conflicts that were left alone, by row.
-    conflicts: BTreeMap<i64, String>,
+    /// The ids of the held key conflicts that were cancelled together with their key.
+    conflicts: Vec<String>,
     /// The held key conflicts that were cancelled.
     pub(super) corrections: HashSet<i64>,
     /// Why the messages of a selection were held or parked.
@@ -61,8 +61,8 @@ struct Target {
     is_optional: bool,
 }
 
-/// A message of a target's event, as it was before. Without an effect, it was left alone.
-type Reached = (Record, Option<Cancellation>);
+/// A message of a target's event, as it was before.
+type Reached = (Record, Cancellation);
 
 impl<'a> Canceller<'a> {
     pub(super) fn new(operator: &'a Operator, by: By, dry_run: bool) -> Self {
@@ -76,7 +76,7 @@ impl<'a> Canceller<'a> {
             seen: HashSet::new(),
             in_doubt: 0,
             started: 0,
-            conflicts: BTreeMap::new(),
+            conflicts: Vec::new(),
             corrections: HashSet::new(),
             causes: Causes::default(),
         }
@@ -304,7 +304,7 @@ impl<'a> Canceller<'a> {
 
                 if is_impersonal {
                     let all = outcomes.iter().flatten();
-                    let stopped = all.filter(|(_, effect)| *effect == Some(Cancellation::Stops));
+                    let stopped = all.filter(|(_, effect)| *effect == Cancellation::Stops);
                     uncover(
                         turn,
                         stopped.map(|(record, _)| &*record.message.dedup_key),
@@ -327,19 +327,19 @@ impl<'a> Canceller<'a> {
         )
     }
 
-    fn without_spared(&self, targets: Vec<Target>) -> Result<Vec<Target>, Refusal> {
+    /// A spared message whose corrections an interrupted command has cancelled is freed now.
+    fn without_spared(&mut self, mut targets: Vec<Target>) -> Result<Vec<Target>, Refusal> {
         if !self.spares_corrected {
             return Ok(targets);
         }
 
         let inbox = self.operator.snapshot()?;
-        let mut meant = Vec::new();
-        for target in targets {
-            if !waits_only_for_correction(&inbox, &target.record, &self.corrections)? {
-                meant.push(target);
-            }
+        for spared in targets.extract_if(.., |one| waits_only_for_correction(one.record.holds())) {
+            let newer = newer_versions(&inbox, &spared.record)?;
+            let cancelled = newer.iter().filter(|one| one.status == Status::Cancelled);
+            self.corrections.extend(cancelled.map(|one| one.id));
         }
-        Ok(meant)
+        Ok(targets)
     }
 
     fn note_relying<'k>(
@@ -354,10 +354,7 @@ impl<'a> Canceller<'a> {
 
     fn count(&mut self, target: &Target, outcomes: &[Reached], done: &mut Changed) {
         let stops = |(_, effect): &&Reached| {
-            matches!(
-                effect,
-                Some(Cancellation::Stops | Cancellation::StopsInDoubt)
-            )
+            matches!(effect, Cancellation::Stops | Cancellation::StopsInDoubt)
         };
         let stopped: Vec<&str> = outcomes
             .iter()
@@ -368,32 +365,29 @@ impl<'a> Canceller<'a> {
         for (record, effect) in outcomes {
             let is_target = record.id == target.record.id;
             let id = record.message.message_id.as_str();
-            if effect.is_some() && record.is_held_conflict() {
-                self.corrections.insert(record.id);
+            if record.is_held_conflict() && self.corrections.insert(record.id) && !is_target {
+                self.conflicts.push(id.to_owned());
             }
             match effect {
-                None => {
-                    self.conflicts.insert(record.id, id.to_owned());
-                }
-                Some(_) if !self.seen.insert(record.id) => {}
-                Some(Cancellation::Stops | Cancellation::StopsInDoubt) => {
+                _ if !self.seen.insert(record.id) => {}
+                Cancellation::Stops | Cancellation::StopsInDoubt => {
                     done.count(id, Outcome::Changed);
-                    self.in_doubt += u32::from(*effect == Some(Cancellation::StopsInDoubt));
+                    self.in_doubt += u32::from(*effect == Cancellation::StopsInDoubt);
                     if self.is_for_selection && record.reason.as_deref() != Some(markers::FETCHED) {
                         self.causes.count(&record.holds(), &Holds::default());
                     }
                 }
-                Some(Cancellation::StopsRetries) => done.count(id, Outcome::RetriesStopped),
-                Some(_) if !is_target || target.is_optional => {
+                Cancellation::StopsRetries => done.count(id, Outcome::RetriesStopped),
+                _ if !is_target || target.is_optional => {
                     self.started +=
                         u32::from(matches!(record.status, Status::Sending | Status::Error));
                 }
-                Some(_) if self.is_for_selection && record.status == Status::Cancelled => {}
-                Some(_) if stopped.is_empty() => done.count(
+                _ if self.is_for_selection && record.status == Status::Cancelled => {}
+                _ if stopped.is_empty() => done.count(
                     &target.name,
                     Outcome::Refused(unfitting(Action::Cancel, record)),
                 ),
-                Some(_) => {
+                _ => {
                     let verb = if self.dry_run {
                         "would stop"
                     } else {
@@ -438,9 +432,15 @@ impl<'a> Canceller<'a> {
                 " {started} in flight or in ERROR: too late to cancel, but never retried afterwards."
             );
         }
-        for id in self.conflicts.into_values() {
+        if !self.conflicts.is_empty() {
+            let noun = if self.conflicts.len() == 1 {
+                "correction"
+            } else {
+                "corrections"
+            };
             done.text += &format!(
-                " {id} has the same key but different content, and stays on hold because it may be a correction: use `onceward release --replace` or `cancel` with that ID."
+                " That includes the held {noun} {}.",
+                self.conflicts.join(", ")
             );
         }
     }
@@ -489,7 +489,7 @@ fn cancel(
 }
 
 impl Target {
-    /// Applies `cancel` to each message of the target's event, except other held conflicts.
+    /// Applies `cancel` to each message of the target's event.
     fn visit(
         &self,
         inbox: &Connection,
@@ -503,12 +503,7 @@ impl Target {
 
         let mut outcomes = Vec::new();
         for record in members {
-            let is_left = record.id != self.record.id && record.is_held_conflict();
-            let effect = if is_left {
-                None
-            } else {
-                Some(cancel(&record)?)
-            };
+            let effect = cancel(&record)?;
             outcomes.push((record, effect));
         }
         Ok(outcomes)

@@ -19,6 +19,7 @@ use super::run::Run;
 use super::sendable::{check_expiry, check_sendable};
 use super::stops::Stop;
 use super::vendor_check::VendorCheck;
+use super::wrong_text::WrongText;
 use crate::base::clock;
 use crate::base::text::remark::{Remark, remark};
 use crate::model::lifecycle::Status;
@@ -51,6 +52,8 @@ pub struct Change {
     pub note: Option<String>,
     /// For a release: lifts only this hold.
     pub operator_hold: Option<OperatorHold>,
+    /// For a bulk release: lifts only this hold, which it otherwise keeps.
+    pub held_for: Option<WrongText>,
     /// For a release: a person has agreed that the correction of an advertisement may be a notice.
     pub is_confirmed: bool,
     /// For a bulk release: also sends corrections beside their other versions.
@@ -88,8 +91,7 @@ impl Request for Change {
                 return Err(Refusal::new(Kind::Usage, text));
             }
             Some(hold) => hold.lift(&*operator.read()?)?,
-            None if self.all.is_some() && self.sends_both => Lift::InBulkWithVersions,
-            None if self.all.is_some() => Lift::InBulk,
+            None if self.all.is_some() => self.lift_in_bulk(),
             None => Lift::All,
         };
         self.apply(Run::new(self, operator, who, lift), operator)
@@ -97,6 +99,14 @@ impl Request for Change {
 }
 
 impl Change {
+    pub(crate) fn lift_in_bulk(&self) -> Lift {
+        match self.held_for {
+            Some(hold) => Lift::Only(hold.code()),
+            None if self.sends_both => Lift::InBulkWithVersions,
+            None => Lift::InBulk,
+        }
+    }
+
     /// Runs one step of a bulk action of the page, which names some matches of `selection`.
     pub(crate) fn run_as_step(
         &self,
@@ -104,7 +114,7 @@ impl Change {
         who: &str,
         selection: &Filter,
     ) -> Result<Changed, Refusal> {
-        let mut run = Run::new(self, operator, who, Lift::InBulk);
+        let mut run = Run::new(self, operator, who, self.lift_in_bulk());
         run.select(selection);
         self.apply(run, operator)
     }
@@ -255,6 +265,9 @@ impl Change {
                     "a list's upload speaks against it, and its booking may be cancelled or moved. Upload the corrected list, or release it by its ID",
                     "예약이 취소되거나 바뀌었을 수 있어 한꺼번에 보내지 않습니다. 메시지를 열어 확인해 주세요"
                 ));
+            }
+            if let [hold, ..] = WrongText::among(&record.holds())[..] {
+                return Err(hold.risk());
             }
             return Err(remark!(
                 "DOUBTFUL_NUMBER",

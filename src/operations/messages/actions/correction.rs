@@ -12,7 +12,7 @@ use crate::model::message::{Class, Message};
 use crate::model::reason::ReasonCode;
 use crate::model::recipient::{self, Region};
 use crate::store::inbox::record::event_group::{self, Lineage};
-use crate::store::inbox::rules::printed;
+use crate::store::inbox::rules::latest;
 use crate::store::inbox::rules::versions::OtherVersions;
 use crate::store::inbox::{self, Record};
 
@@ -114,7 +114,7 @@ pub enum Caution {
     NoLongerAdvertising,
     /// It is due before a version that it replaces.
     Earlier,
-    /// Its job now prints another version of its key.
+    /// Its application has gone back to an earlier version, or its job prints other content.
     NoLongerPrinted,
     /// An operator has put a version that it replaces on hold.
     OriginalOnHold,
@@ -144,7 +144,7 @@ impl Caution {
             found.push(Self::Earlier);
         }
 
-        if printed::is_withdrawn(inbox, record)? {
+        if latest::is_taken_back(inbox, record)? {
             found.push(Self::NoLongerPrinted);
         }
 
@@ -184,7 +184,7 @@ impl Caution {
             ),
             Self::NoLongerPrinted => remark!(
                 "NO_LONGER_PRINTED",
-                "the job no longer prints this correction, so the change may have been undone",
+                "the application has taken this correction back, and now has another version",
                 "프로그램에 지금 저장된 내용은 이 메시지와 다릅니다. 고친 내용을 되돌렸을 수 있습니다"
             ),
             Self::CancelsNewer => remark!(

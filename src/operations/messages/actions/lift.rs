@@ -33,8 +33,10 @@ impl Lift {
     /// Whether the release is meant for this message. An operator's hold acts as a filter.
     pub(super) fn applies_to(&self, record: &Record) -> bool {
         match self {
-            Self::Operators(..) => self.remaining(record, record.holds()) != record.holds(),
-            Self::All | Self::InBulk | Self::InBulkWithVersions | Self::Only(_) => true,
+            Self::Operators(..) | Self::Only(_) => {
+                self.remaining(record, record.holds()) != record.holds()
+            }
+            Self::All | Self::InBulk | Self::InBulkWithVersions => true,
         }
     }
 

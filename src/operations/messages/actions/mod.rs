@@ -30,6 +30,7 @@ mod too_late;
 pub(crate) mod vendor_check;
 pub(crate) mod vendor_list;
 pub(crate) mod versions;
+pub(crate) mod wrong_text;
 
 #[cfg(test)]
 mod tests;

@@ -3,7 +3,7 @@
 //! An action gives each message one [`Outcome`], in a dry run too. The counts, the summary and the
 //! page's question all derive from those, so no message is counted twice.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
@@ -11,6 +11,7 @@ use super::correction::Caution;
 use super::denial::retries_stopped;
 use super::departures::Departures;
 use super::lift::LiftedHold;
+use super::wrong_text::WrongText;
 use crate::base::text::remark::Remark;
 use crate::model::reason::Reason;
 use crate::operations::text::words;
@@ -75,9 +76,6 @@ pub struct Changed {
     /// The lists that have left rows to the cancelled messages. `text` names them.
     #[serde(skip)]
     pub(crate) relying: BTreeSet<String>,
-    /// Number of released messages that reuse the key of another message. Only the page shows it.
-    #[serde(skip)]
-    pub conflicts: u32,
     /// Number of other versions that a replacement has cancelled, or would in a dry run.
     pub replaced: u32,
     /// Whether a released message has another version that waits, or may have been sent. `text`
@@ -101,6 +99,9 @@ pub struct Changed {
     /// For a bulk cancellation: the same for the holds of its messages. `text` names them.
     #[serde(skip)]
     pub cancelled_holds: Vec<LiftedHold>,
+    /// For a bulk release: how many messages keep each of these holds. `text` names them.
+    #[serde(skip)]
+    pub(crate) kept: BTreeMap<WrongText, u32>,
     /// For a replacement: the reasons to confirm it. `text` explains them.
     pub cautions: Vec<Caution>,
     /// Number of originals that a decision on their correction has freed, or would in a dry run.
@@ -235,6 +236,24 @@ impl Changed {
         }
         if self.skipped > 0 {
             self.text += &format!(" {}.{advice}", skipped(self.skipped, "message", dry_run));
+        }
+    }
+
+    /// Counts the holds of a message that a bulk release keeps, unless it is for that very hold.
+    pub(super) fn count_kept(&mut self, record: &Record) {
+        for hold in WrongText::among(&record.holds()) {
+            *self.kept.entry(hold).or_default() += 1;
+        }
+    }
+
+    pub(super) fn summarize_kept(&mut self) {
+        for (hold, count) in &self.kept {
+            let code = hold.code().as_str();
+            self.text += &format!(
+                " {} the hold {code}, because {}. To release those too, run `onceward release --held-for {code}`.",
+                words::count(*count, "message keeps", "messages keep"),
+                hold.risk().text
+            );
         }
     }
 

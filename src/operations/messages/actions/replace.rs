@@ -18,6 +18,7 @@ use super::denial::unverified;
 use super::outcome::{Changed, Outcome};
 use super::run::Run;
 use super::vendor_check::VendorCheck;
+use super::wrong_text::WrongText;
 use crate::base::kill;
 use crate::base::text::remark::{Remark, remark};
 use crate::base::text::shell;
@@ -25,10 +26,11 @@ use crate::config::Settings;
 use crate::model::lifecycle::Status;
 use crate::model::reason::ReasonCode;
 use crate::operations::{Filter, Kind, Operator, Refusal, Request};
+use crate::policy::route;
 use crate::store::inbox::Record;
 use crate::store::inbox::record::event_group::{self, Lineage};
-use crate::store::inbox::rules::printed;
-use crate::store::inbox::rules::skips::Bulk;
+use crate::store::inbox::rules::latest;
+use crate::store::inbox::rules::skips::{Bulk, newer_version};
 use crate::store::inbox::rules::versions::{Obstacle, OtherVersions};
 use crate::store::outbox::shared::Among;
 
@@ -37,8 +39,8 @@ use crate::store::outbox::shared::Among;
 const SHARED_ROWS_MAX: u32 = 1_000;
 const PLAIN_RELEASE: &str = "Without --replace, `release` sends this one as well";
 
-/// A release that cancels the other versions. With a filter, it takes the newest held correction of
-/// each key.
+/// A release that cancels the other versions. With a filter, it takes the latest version of each
+/// key.
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Replace {
@@ -127,8 +129,8 @@ impl Replace {
         Ok(ids)
     }
 
-    /// Finds the message that a name stands for. A key stands for its only held correction. Without
-    /// one, it stands for the last that was released, so that a repeat is harmless.
+    /// Finds the message that a name stands for. A key stands for the version to which its
+    /// application has returned, or for its only held correction. Without either, it stands for the last that was released, so that a repeat is harmless.
     fn find(
         &self,
         operator: &Operator,
@@ -142,6 +144,11 @@ impl Replace {
 
         let mut corrections =
             event_group::members(reader, &record.source, &record.message.dedup_key)?;
+        for version in &corrections {
+            if latest::is_wanted_again(reader, version)? {
+                return Ok(version.clone());
+            }
+        }
         let is_released = |one: &&Record| one.is_conflict() && one.status != Status::Cancelled;
         let last_released = corrections.iter().rfind(is_released).cloned();
 
@@ -156,7 +163,7 @@ impl Replace {
         Ok(corrections.pop().or(last_released).unwrap_or(record))
     }
 
-    /// The ids of the newest held correction of each key that the filter matches, oldest first.
+    /// The ids of the latest held version of each key that the filter matches, oldest first.
     fn newest_corrections(
         &self,
         operator: &Operator,
@@ -181,16 +188,21 @@ impl Replace {
         // The matches come newest first.
         for_each_match(operator, &held, |records| {
             let reader = operator.read()?;
-            for record in records.iter().filter(|record| record.is_held_conflict()) {
+            for record in &records {
+                if !record.is_held_conflict() && !latest::is_wanted_again(&reader, record)? {
+                    continue;
+                }
                 let event = event_of(&reader, record)?;
                 let id = record.message.message_id.to_string();
-                if printed::is_withdrawn(&reader, record)? {
+                if latest::is_taken_back(&reader, record)? {
                     withdrawn.entry(event).or_insert(id);
                     continue;
                 }
 
-                // Only the job's own list shows that an earlier correction is wanted again.
-                if withdrawn.contains_key(&event) && !printed::is_current(&reader, record)? {
+                // That a job has dropped a correction does not show that an earlier one is wanted again.
+                if withdrawn.contains_key(&event)
+                    && !latest::newer_versions(&reader, record)?.is_empty()
+                {
                     continue;
                 }
                 if !seen.insert(event) {
@@ -224,10 +236,21 @@ fn needs_a_person(
     record: &Record,
     settings: &Settings,
 ) -> rusqlite::Result<Option<String>> {
-    if let Some(newer) = Bulk::Replace.newer_version(inbox, record, settings)? {
+    if let Some(newer) = newer_version(inbox, record, settings)? {
         return Ok(Some(format!(
             "the filter leaves out a newer version, {newer}"
         )));
+    }
+    if !route::keeps_first(settings, &record.message.kind)
+        && !latest::stands(inbox, record, |_| false)?
+    {
+        return Ok(Some(
+            "a newer version has ended without being cancelled".into(),
+        ));
+    }
+
+    if let [hold, ..] = WrongText::among(&record.holds())[..] {
+        return Ok(Some(hold.risk().text));
     }
 
     // It may be a cancellation whose column has been renamed.
@@ -250,7 +273,7 @@ fn event_of(inbox: &Connection, record: &Record) -> rusqlite::Result<Event> {
 
 /// Whether to advise a replacement, judging by what is stored.
 pub(crate) fn is_possible(inbox: &Connection, record: &Record) -> bool {
-    record.is_held_conflict()
+    (record.is_held_conflict() || latest::is_wanted_again(inbox, record) == Ok(true))
         && OtherVersions::of(inbox, record).is_ok_and(|others| others.obstacle().is_none())
 }
 

@@ -8,11 +8,13 @@ use crate::base::clock;
 use crate::ingest::render;
 use crate::model::reason;
 use crate::operations::messages::queries::named::Found;
+use crate::operations::sources::store::OwnOutbox;
 use crate::operations::text::moment::send_time;
 use crate::operations::{Kind, Operator, Refusal, Request};
-use crate::store::inbox::actions::requests::{Decision, VALID_TIMES};
+use crate::store::inbox::actions::requests::{Decision, VALID_TIMES, past_deadline};
 use crate::store::inbox::record::event_group;
 use crate::store::inbox::{self, By, Did};
+use crate::store::outbox::sqlite::put;
 
 /// A time may be this far in the past, so that "now" is still valid when it arrives.
 const PAST_TOLERANCE_MS: i64 = 60_000;
@@ -24,6 +26,9 @@ pub(crate) struct Reschedule {
     pub(crate) not_before_ms: i64,
     pub(crate) source: Option<String>,
     pub(crate) note: Option<String>,
+    /// It comes through the API, and so has the effects of a request row. A person reads a refusal at once.
+    #[serde(default)]
+    pub(crate) is_from_application: bool,
 }
 
 impl Request for Reschedule {
@@ -96,6 +101,12 @@ impl Reschedule {
         ) = found
             && operator.is_shared(&source)
         {
+            // The agent would take a person's request for the application's, and hold the message.
+            if !self.is_from_application
+                && let Some(refusal) = past_deadline(&message, not_before_ms)
+            {
+                return Ok(refusal);
+            }
             let decision = self.ask_shared_outbox(operator, &source, &message.dedup_key)?;
             if decision == Decision::Applied {
                 operator
@@ -106,9 +117,18 @@ impl Reschedule {
 
         let named = operator.find_event(&*operator.read()?, &self.message, source)?;
         let is_by_key = named.is_named_by_key(&self.message);
+        let is_from_application = self.is_from_application;
+        if is_from_application && named.source == inbox::OWN {
+            let key = &named.message.dedup_key;
+            OwnOutbox::open(operator)?.run(|outbox| put::pass_repeats(outbox, key))?;
+        }
         let decision = operator.write_as_confirmed(vec![named.id], move |turn| {
             let members = event_group::named_by(turn, &named, is_by_key)?;
-            turn.reschedule(&members, not_before_ms, &by)
+            let decision = turn.reschedule(&members, not_before_ms, &by)?;
+            if let Some(decision) = decision.as_ref().filter(|_| is_from_application) {
+                turn.follow_up_reschedule(&members, not_before_ms, decision)?;
+            }
+            Ok(decision)
         })?;
         decision.ok_or_else(|| Refusal::not_found("the message has just been deleted by retention"))
     }

@@ -486,7 +486,7 @@ impl<'a> Run<'a> {
     /// The states of the messages that a filter can select.
     fn states(&self) -> &'static [Status] {
         match self.lift {
-            Lift::Operators(..) => &[Status::Held],
+            Lift::Operators(..) | Lift::Only(_) => &[Status::Held],
             _ => self.change.action.states(),
         }
     }
@@ -560,6 +560,9 @@ impl<'a> Run<'a> {
                     Lift::Operators(hold, _) => {
                         format!("No matching message has {}.", hold.describe())
                     }
+                    Lift::Only(code) => {
+                        format!("No matching message has the hold {}.", code.as_str())
+                    }
                     _ if self.change.action == Action::Hold && self.changed.lists > 0 => {
                         "The list has no queued message.".into()
                     }
@@ -576,6 +579,7 @@ impl<'a> Run<'a> {
         if self.change.action == Action::Hold && self.changed.lists > 0 {
             self.changed.text += " Until the list is released or cancelled, its new and changed rows are held too, and bulk resends skip it.";
         }
+        self.changed.summarize_kept();
         self.early.summarize(&mut self.changed);
         self.earlier_holds.summarize(&mut self.changed);
         self.versions

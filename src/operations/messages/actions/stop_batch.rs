@@ -110,7 +110,7 @@ impl Stop {
             message: message.clone(),
             initial: InitialStatus::Wait,
         };
-        let message_id = turn.admit(OWN, &arrival, None, false)?;
+        let message_id = turn.admit(OWN, &arrival, None, false, None)?;
         let id = inbox::named(turn, message_id.as_str(), None)?
             .pop()
             .ok_or(rusqlite::Error::QueryReturnedNoRows)?;

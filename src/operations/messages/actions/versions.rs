@@ -1,6 +1,7 @@
 //! What a release does about the other versions of a message's key.
 //!
-//! A bulk release leaves a correction on hold while another version waits or may have arrived.
+//! A bulk release leaves a correction on hold while another version waits or may have arrived. It frees an
+//! earlier version only if the newer ones were cancelled.
 //!
 //! Under `keep_first`, a bulk release sends no version if another is queued or may have arrived, or
 //! if the original is not in this agent's inbox.
@@ -22,6 +23,7 @@ use crate::operations::text::words;
 use crate::policy::route;
 use crate::store::inbox::record::event_group::{self, Lineage};
 use crate::store::inbox::rules::holds::other_sources::SourcesWithMessages;
+use crate::store::inbox::rules::latest;
 use crate::store::inbox::rules::skips::Bulk;
 use crate::store::inbox::rules::versions::{self, OtherVersions, Standing};
 use crate::store::inbox::{Move, Record};
@@ -116,7 +118,8 @@ impl Versions {
             };
             chosen.insert(event.clone(), allowed);
         }
-        let is_allowed = chosen[&event].contains(&record.id);
+        let is_allowed = chosen[&event].contains(&record.id)
+            && (keeps_first || latest::stands(inbox, record, |_| false)?);
         self.has_kept_correction
             .update(|has| has || !is_allowed && !keeps_first);
         Ok(is_allowed)
@@ -157,9 +160,9 @@ impl Versions {
             self.note_caution(caution, record);
         }
 
-        // A filter passes over a newer version only if its job has withdrawn that.
+        // A filter takes only the latest version.
         if self.bulk.is_none() {
-            let later = event_group::later_versions(inbox, record)?;
+            let later = latest::newer_versions(inbox, record)?;
             let newer_keys: HashSet<&str> = later
                 .iter()
                 .map(|one| one.message.dedup_key.as_str())
@@ -225,7 +228,7 @@ impl Versions {
         if changed.passed_over > 0 {
             let versions = words::count(changed.passed_over, "version stays", "versions stay");
             changed.text += &format!(
-                " {versions} on hold, because another version of the key waits or may have arrived."
+                " {versions} on hold, because another version of the key waits, may have arrived, or is newer."
             );
         }
         if self.has_kept_correction.get() {

@@ -26,7 +26,7 @@ use crate::store::inbox::record::event_group;
 use crate::store::inbox::rules::resend::{Proof, has_invalid_number};
 use crate::store::inbox::rules::skips::has_matched_cancellation;
 use crate::store::inbox::rules::versions::{self, OtherVersions};
-use crate::store::inbox::rules::{lost_fallback, printed};
+use crate::store::inbox::rules::{latest, lost_fallback};
 use crate::store::inbox::{self, Record};
 use crate::store::outbox::OWN;
 
@@ -223,6 +223,18 @@ impl Telling<'_> {
             );
         }
 
+        if latest::is_wanted_again(reader, record)? {
+            return Ok(text + " The application has gone back to this version.");
+        }
+        for newer in latest::newer_versions(reader, record)? {
+            if latest::is_wanted_again(reader, &newer)? {
+                let id = shell::quoted(newer.message.message_id.as_str());
+                return Ok(format!(
+                    "{text} To send the version that the application has gone back to, run `onceward release --replace {id}`."
+                ));
+            }
+        }
+
         let members = event_group::members(reader, &record.source, &record.message.dedup_key)?;
         let Some(newest) = members
             .iter()
@@ -233,8 +245,8 @@ impl Telling<'_> {
 
         let id = shell::quoted(newest.message.message_id.as_str());
         text += &format!(" Another message has the same key and is HELD: `onceward show {id}`.");
-        if printed::is_withdrawn(reader, newest)? {
-            text += " Its job no longer prints it.";
+        if latest::is_taken_back(reader, newest)? {
+            text += " Its application has taken it back.";
         } else if replace::is_possible(reader, newest) {
             text += &format!(
                 " If that is the correction, send it instead: `onceward release --replace {id}`."

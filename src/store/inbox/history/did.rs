@@ -8,6 +8,7 @@ crate::base::named::named_enum! {
         Cancel = "CANCEL",
         LateCancel = "LATE_CANCEL",
         Reschedule = "RESCHEDULE",
+        Correct = "CORRECT",
         Settle = "SETTLE",
         Lookup = "LOOKUP",
         Overrule = "OVERRULE",

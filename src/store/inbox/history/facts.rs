@@ -11,6 +11,10 @@ use crate::store::inbox::Turn;
 /// How `By::who` begins when an application asked for the action through `outbox_request`.
 pub(in crate::store::inbox) const APPLICATION: &str = "application (";
 
+pub(in crate::store::inbox) fn by_application(source: &str, did: Did) -> By {
+    By::new(format!("{APPLICATION}{source})"), did, None)
+}
+
 crate::base::named::named_enum! {
     /// A kind of fact. Its subject is a message, by its id, unless the variant names another.
     Fact {
@@ -48,8 +52,12 @@ crate::base::named::named_enum! {
         ScheduledByJob = "SCHEDULED_BY_JOB",
         /// The job in the value has printed this key conflict.
         Printed = "PRINTED",
-        /// A job that had printed this key conflict has since printed its key with other content.
-        NoLongerPrinted = "NO_LONGER_PRINTED",
+        /// Its application has gone back to an earlier version, or its job prints other content.
+        TakenBack = "NO_LONGER_PRINTED",
+        /// Its application has gone back to it from another version.
+        Returned = "RETURNED",
+        /// Its application has repeated or rescheduled it. The value is a `rules::latest::Statement`.
+        Stated = "STATED",
         /// A correction with another number has arrived while it could not be held, and nobody has decided on it.
         NumberCorrected = "NUMBER_CORRECTED",
         /// Another list's upload has spoken against it while it could not be held. The value is that hold.

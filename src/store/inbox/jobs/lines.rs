@@ -14,6 +14,7 @@ use crate::store::db::Lossy;
 use crate::store::inbox::identity::missing::MissingPeriod;
 use crate::store::inbox::meta_keys::meta_number;
 use crate::store::inbox::privacy::days::{Day, Days};
+use crate::store::inbox::queue::repeats::LaterRow;
 use crate::store::inbox::record::relation::{conflict_key, derived_id};
 use crate::store::inbox::{Arrival, Fact, InitialStatus, Meta, OWN, Turn, has_key, jobs, meta};
 
@@ -214,7 +215,13 @@ impl Turn<'_> {
             message: line.message.clone(),
             initial,
         };
-        let message_id = self.admit(OWN, &arrival, line.rendered.as_ref(), line.keeps_first)?;
+        // The review passes on a known content only if the job returns to it.
+        let row = (!is_line_id(&line.message.message_id)).then_some(LaterRow {
+            proves_no_time: true,
+            ..LaterRow::default()
+        });
+        let message_id =
+            self.admit(OWN, &arrival, line.rendered.as_ref(), line.keeps_first, row)?;
         let id = self.last_row()?;
         if id == last_known {
             return Ok(());

@@ -12,14 +12,14 @@ impl Turn<'_> {
         match update {
             Update::Printed { message_id } => {
                 if is_latest {
-                    self.retract(Fact::NoLongerPrinted, message_id)?;
+                    self.retract(Fact::TakenBack, message_id)?;
                 }
                 self.establish(Fact::Printed, message_id, job)
             }
-            Update::Withdrawn { message_id } if is_latest => {
-                self.establish(Fact::NoLongerPrinted, message_id, "")
+            Update::TakenBack { message_id } if is_latest => {
+                self.establish(Fact::TakenBack, message_id, "")
             }
-            Update::Withdrawn { .. } => Ok(()),
+            Update::TakenBack { .. } => Ok(()),
         }
     }
 }

@@ -77,7 +77,7 @@ impl Turn<'_> {
             message: message.clone(),
             initial: InitialStatus::Wait,
         };
-        self.admit(OWN, &arrival, None, false)?;
+        self.admit(OWN, &arrival, None, false, None)?;
         self.doubt_if_restored(self.last_row()?)?;
         Ok(())
     }

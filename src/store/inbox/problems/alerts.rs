@@ -108,7 +108,7 @@ pub(crate) fn trouble_between(
                FROM inbox NOT INDEXED
               WHERE id IN (SELECT id FROM ({changed})) AND fingerprint IS NULL
                 AND ({has_alerting_hold}
-                     OR NOT EXISTS (SELECT 1 FROM audit WHERE target = message_id AND at_ms = updated_at_ms AND did <> 'LOOKUP'
+                     OR NOT EXISTS (SELECT 1 FROM audit WHERE target = message_id AND at_ms = updated_at_ms AND did NOT IN ('LOOKUP', 'CORRECT')
                                        AND (did <> 'RESCHEDULE' OR {IS_HELD_BY_OPERATOR})))
                 AND (status IN ('ERROR', 'HELD', 'PARKED')
                      OR NOT EXISTS (SELECT 1 FROM fact WHERE subject = inbox.message_id AND fact.kind = 'HANDLED'

@@ -25,11 +25,11 @@ pub(crate) const MISSED: &str = ":late";
 
 /// SQL: whether an entry is still a problem. `?1` is the time, and `?2` is [`SHOWN_MS`]. A message
 /// ends only an entry of the built-in source, because those of other sources are about keys that
-/// have a message already. So are a job's invalid actions, and its new content for a cancelled key.
+/// have a message already. So are a return, a job's invalid actions, and its new content for a cancelled key.
 /// The entry of an uncovered list has its own end, which `uncovered.rs` stores.
 const IS_OPEN: &str = "ifnull((SELECT max(time) > ?1 FROM main.mark
      WHERE mark.dedup_key = unused_input.dedup_key AND kind = 'ELSEWHERE_UNCOVERED'), abs(?1 - at_ms) < ?2) AND NOT (source = 'outbox'
-    AND NOT (origin GLOB 'job *' AND field IN ('action', 'dedup_key')) AND EXISTS (
+    AND NOT ((origin GLOB 'job *' OR origin GLOB 'source *') AND field IN ('action', 'dedup_key')) AND EXISTS (
     SELECT 1 FROM inbox WHERE inbox.source = 'outbox' AND inbox.dedup_key = unused_input.dedup_key))";
 
 /// The open entries, latest first.
@@ -178,7 +178,7 @@ impl Turn<'_> {
             .prepare_cached(
                 "INSERT OR REPLACE INTO unused_input (id, at_ms, source, dedup_key, origin, field, cause, recipient_clue)
                  SELECT 1 + max(?7, ifnull((SELECT max(id) FROM unused_input), 0)), ?1, ?2, ?3, ?4, ?5, ?6, ?8
-                  WHERE NOT (?2 = 'outbox' AND NOT (?4 GLOB 'job *' AND ?5 IN ('action', 'dedup_key'))
+                  WHERE NOT (?2 = 'outbox' AND NOT ((?4 GLOB 'job *' OR ?4 GLOB 'source *') AND ?5 IN ('action', 'dedup_key'))
                              AND EXISTS (SELECT 1 FROM inbox WHERE source = ?2 AND dedup_key = ?3))",
             )?
             .execute(params![at_ms, source, dedup_key, origin, field, cause, after_id, recipient_clue])?;

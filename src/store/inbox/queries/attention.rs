@@ -70,6 +70,8 @@ pub(crate) struct Undecided {
     pub(crate) reason: String,
     /// Whether it is a correction, and another version may be waiting to be sent.
     pub(crate) corrects_pending: bool,
+    /// Whether it is held for its text, and a version of its key awaits review.
+    pub(crate) has_held_correction: bool,
 }
 
 /// The newest `limit` messages with this status, which must be ERROR, HELD or PARKED.
@@ -82,14 +84,20 @@ pub(crate) fn undecided(inbox: &Connection, status: Status, limit: u32) -> Resul
                   OR EXISTS (SELECT 1 FROM inbox AS version INDEXED BY inbox_derived
                               WHERE version.source = inbox.source AND version.role IN ('CONFLICT', 'COPY') AND version.role IS NOT NULL
                                 AND version.status = 'PENDING' AND version.dedup_key >= inbox.parent AND version.dedup_key < inbox.parent || '$')
-                ) AS corrects_pending
+                ) AS corrects_pending,
+                (reason GLOB 'TEXT_CORRECTED:*' AND EXISTS (
+                  SELECT 1 FROM inbox AS version INDEXED BY inbox_derived
+                   WHERE version.source = inbox.source AND version.role IN ('CONFLICT', 'SHARED_CONFLICT') AND version.role IS NOT NULL
+                     AND version.status = 'HELD' AND version.reason GLOB '*OTHER_CONTENT:*'
+                     AND version.dedup_key > ifnull(inbox.parent, inbox.dedup_key) || '#'
+                     AND version.dedup_key < ifnull(inbox.parent, inbox.dedup_key) || '$')) IS TRUE AS has_held_correction
            FROM inbox INDEXED BY inbox_not_sent WHERE status = '{status}' ORDER BY id DESC LIMIT ?1"
     );
     inbox
         .prepare_cached(&sql)?
         .query_map(
             [limit],
-            |row| from_row!(row => Undecided { id, message_id, kind, reason, corrects_pending }),
+            |row| from_row!(row => Undecided { id, message_id, kind, reason, corrects_pending, has_held_correction }),
         )?
         .collect()
 }

@@ -9,7 +9,8 @@
 //!   person can tell. So it is stored HELD, under a key that is derived from both the key and the
 //!   content.
 //!
-//! A producer's message can also put one on hold: see [`Turn::admit`].
+//! A producer's message can also put one on hold: see [`Turn::admit`]. So can a duplicate from a later row
+//! (`repeats.rs`).
 //!
 //! # Invariant
 //!
@@ -18,6 +19,7 @@
 
 use rusqlite::params;
 
+use super::repeats::{LaterRow, Repeat};
 use crate::base::clock::wall_ms;
 use crate::model::content::Rendered;
 use crate::model::fingerprint;
@@ -27,7 +29,9 @@ use crate::model::reason::{self, Holds, Occasion, ReasonCode, damage};
 use crate::store::inbox::record::doubt::Cause;
 use crate::store::inbox::record::list_keys;
 use crate::store::inbox::record::lookup::{Known, known_key};
-use crate::store::inbox::record::relation::{Relation, Role, conflict_id, conflict_key};
+use crate::store::inbox::record::relation::{
+    Relation, Role, conflict_id, conflict_key, return_fingerprint,
+};
 use crate::store::inbox::rules::holds::Subject;
 use crate::store::inbox::{Turn, inspection, predates_adoption};
 
@@ -109,16 +113,35 @@ enum Stored {
 impl Turn<'_> {
     /// Ingests a message that a producer has just delivered. Unlike [`Turn::ingest`], it also holds
     /// what the message makes doubtful: its original if that is scheduled or has another number, or itself if
-    /// another source has it. `keeps_first` is its route's rule.
+    /// another source has it. `keeps_first` is its route's rule. `row` is `None` if a duplicate says nothing
+    /// new.
     pub(crate) fn admit(
         &self,
         source: &str,
         arrival: &Arrival,
         rendered: Option<&Rendered>,
         keeps_first: bool,
+        row: Option<LaterRow>,
     ) -> rusqlite::Result<MessageId> {
         let relation = Relation::of_arrival(&arrival.message);
         let (id, stored) = self.store(source, arrival, rendered, relation.as_ref())?;
+
+        let Arrival { message, initial } = arrival;
+        if let (Stored::Duplicate, None, Some(row)) = (stored, &relation, row)
+            && !keeps_first
+            && !matches!(initial, InitialStatus::Ended(..))
+            && !list_keys::is_row(source, &message.dedup_key)
+        {
+            return match self.take_repeat(source, &message.dedup_key, message, row)? {
+                Repeat::Of(version) => Ok(version),
+                Repeat::Unknown => Ok(id),
+                Repeat::NeedsVersion(message_id) => {
+                    let mut version = arrival.clone();
+                    version.message.message_id = message_id;
+                    self.admit(source, &version, rendered, false, None)
+                }
+            };
+        }
 
         match (stored, relation.map(|relation| relation.role)) {
             (Stored::New, None) => {
@@ -185,7 +208,8 @@ impl Turn<'_> {
             return Ok((message.message_id, Stored::New));
         };
 
-        let content = fingerprint::of(message);
+        let content =
+            return_fingerprint(&message.message_id).unwrap_or_else(|| fingerprint::of(message));
         // After an update of its list, the two copies of a message differ until the relay has
         // written the change back.
         let is_same_list_row =
@@ -219,10 +243,12 @@ impl Turn<'_> {
             parent: message.dedup_key.clone(),
         };
         let mut conflict = Message {
-            message_id: conflict_id(&known.message_id, content),
             dedup_key,
             ..message.clone()
         };
+        if return_fingerprint(&message.message_id).is_none() {
+            conflict.message_id = conflict_id(&known.message_id, content);
+        }
 
         if !self.insert(source, &conflict, &initial, rendered, Some(&relation))? {
             conflict.message_id = new_message_id();

@@ -26,6 +26,7 @@ pub(crate) mod limits;
 pub(super) mod lost_keys;
 pub(crate) mod moves;
 pub(crate) mod rendering;
+pub(crate) mod repeats;
 pub(crate) mod schedule;
 pub(crate) mod signal;
 pub(crate) mod sources;

@@ -24,6 +24,9 @@ const LOST_COPIES_AT_VENDOR: usize = 3;
 
 const SELECT_RELEASED: &str = "
     SELECT id FROM inbox WHERE source = ?1 AND dedup_key = ?2 UNION ALL
+    SELECT id FROM (SELECT id, reason FROM inbox WHERE source = ?1 AND dedup_key > ?2 || '#' AND dedup_key < ?2 || '$'
+                       AND inbox.role IN ('CONFLICT', 'SHARED_CONFLICT', 'COPY') AND status IN ('HELD', 'PARKED') LIMIT 100)
+     WHERE reason NOT GLOB '*OTHER_CONTENT:*' UNION ALL
     SELECT id FROM inbox WHERE source = ?1 AND dedup_key > ?2 || '#' AND dedup_key < ?2 || '$'
        AND inbox.role IN ('CONFLICT', 'SHARED_CONFLICT', 'COPY') AND status IN ('PENDING', 'SENDING', 'SENT', 'FAILED', 'ERROR')";
 
@@ -91,8 +94,17 @@ pub(in crate::store::inbox) fn members_where(
     family(inbox, key, &ids, is_wanted)
 }
 
-/// Like [`members`], without the derived messages that are on hold or have ended unsent. Its cost
-/// does not grow with those.
+/// The original and its key conflicts, oldest first.
+pub(crate) fn versions(
+    inbox: &Connection,
+    source: &str,
+    key: &str,
+) -> rusqlite::Result<Vec<Record>> {
+    members_where(inbox, source, key, |role| role != Role::Copy)
+}
+
+/// Like [`members`], without the key conflicts that await review, and the derived messages that have
+/// ended unsent. Its cost does not grow with those, so it looks at only a hundred that are on hold.
 pub(crate) fn released_members(
     inbox: &Connection,
     source: &str,
@@ -192,11 +204,7 @@ pub(crate) fn later_versions(inbox: &Connection, record: &Record) -> rusqlite::R
     }
 
     let lineage = Lineage::of(inbox, record)?;
-    let versions = members_where(inbox, &record.source, lineage.event_key(), |role| {
-        role != Role::Copy
-    })?;
-
-    Ok(versions
+    Ok(versions(inbox, &record.source, lineage.event_key())?
         .into_iter()
         .skip_while(|version| version.message.dedup_key != lineage.version_key())
         .skip(1)
@@ -369,9 +377,9 @@ mod tests {
             let inbox = Connection::open_in_memory().expect("opened");
             inbox.execute_batch(db::schema("inbox")).expect("created");
             let fill = "WITH RECURSIVE n (i) AS (SELECT 0 UNION ALL SELECT i + 1 FROM n WHERE i <= ?1)
-                INSERT INTO inbox (message_id, source, dedup_key, role, parent, status, kind, class, destination, recipient, payload,
+                INSERT INTO inbox (reason, message_id, source, dedup_key, role, parent, status, kind, class, destination, recipient, payload,
                                    priority, urgency, not_before_ms, due_ms, created_at_ms, taken_at_ms, updated_at_ms)
-                SELECT i, 's', iif(i, 'K#' || i, 'K'), iif(i, 'CONFLICT', NULL), iif(i, 'K', NULL), iif(i > 1, 'HELD', 'SENT'),
+                SELECT 'OTHER_CONTENT: x', i, 's', iif(i, 'K#' || i, 'K'), iif(i, 'CONFLICT', NULL), iif(i, 'K', NULL), iif(i > 1, 'HELD', 'SENT'),
                        'K', 'TRANSACTIONAL', 'd', '1', '{}', 5, 10, 0, 0, 0, 0, 0 FROM n";
             inbox.execute(fill, [held]).expect("filled");
 
@@ -383,6 +391,6 @@ mod tests {
         };
 
         assert!(steps_beside(10) > 0);
-        assert_eq!(steps_beside(10), steps_beside(1_000));
+        assert_eq!(steps_beside(200), steps_beside(2_000));
     }
 }

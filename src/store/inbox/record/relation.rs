@@ -3,6 +3,7 @@
 //! | Role | Key | Id |
 //! |---|---|---|
 //! | `CONFLICT` | `KEY#FINGERPRINT` | a hash of the original's id and the fingerprint |
+//! | `CONFLICT`, of a return (`queue/repeats.rs`) | `KEY#3:HASH`, with a hash of its id | a hash of the last id with its content |
 //! | `SHARED_CONFLICT` | `KEY#0:HASH`, from PostgreSQL | from its own outbox row |
 //! | `COPY` | its parent's, then `#resend` until the key is free | a hash of its parent's id |
 //! | `TOMBSTONE` | `#handed-back:ROW:KEY` | `ID#ROW` |
@@ -20,6 +21,7 @@ use crate::model::message::{Message, MessageId};
 const COPY_SUFFIX: &str = "#resend";
 const COPY_ID_PREFIX: &str = "ow-r";
 const CONFLICT_ID_PREFIX: &str = "ow-v";
+const RETURN_ID_PREFIX: &str = "ow-vr";
 
 crate::base::named::named_enum! {
     /// How a message derives from its parent. An original has no role.
@@ -106,6 +108,17 @@ pub(crate) fn is_copy_id(id: &MessageId) -> bool {
 
 pub(crate) fn conflict_id(original: &MessageId, fingerprint: &str) -> MessageId {
     derived_id(CONFLICT_ID_PREFIX, &format!("{original} {fingerprint}"))
+}
+
+pub(in crate::store::inbox) fn return_id(earlier: &MessageId) -> MessageId {
+    derived_id(RETURN_ID_PREFIX, earlier.as_str())
+}
+
+/// What stands for the fingerprint in the key of a return, whose real one is taken. `None` for any other
+/// id.
+pub(in crate::store::inbox) fn return_fingerprint(id: &MessageId) -> Option<String> {
+    let is_return = id.as_str().starts_with(RETURN_ID_PREFIX);
+    is_return.then(|| fingerprint::of_parts("", "", id.as_str()))
 }
 
 pub(in crate::store::inbox) fn derived_id(prefix: &str, text: &str) -> MessageId {

@@ -133,7 +133,7 @@ impl Turn<'_> {
             Some(message_id) => message_id,
             // Such a row has its holds in its reason.
             None if is_ingested => self.ingest(source, &arrival, None)?,
-            None => self.admit(source, &arrival, None, row.keeps_first)?,
+            None => self.admit(source, &arrival, None, row.keeps_first, None)?,
         };
         let Some(record) = records(self, &named(self, message_id.as_str(), None)?)?.pop() else {
             return Ok(None);

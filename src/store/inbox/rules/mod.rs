@@ -13,6 +13,7 @@
 pub(crate) mod causes;
 pub(crate) mod handled;
 pub(crate) mod holds;
+pub(crate) mod latest;
 pub(crate) mod line;
 pub(crate) mod lost_fallback;
 pub(crate) mod names;

@@ -1,65 +1,76 @@
-//! Which held corrections a job still prints.
+//! What a job's repeated lines say about a key that has several versions.
 //!
-//! A clerk can change an order and change it back. The job then prints the original again, which is
-//! a duplicate, and the correction in between would look like the newest version. It stays held, but
-//! counts as *withdrawn* until the job prints it again.
-//!
-//! Only a job that has printed a correction can withdraw it, so one that was made by hand never is.
+//! A job prints the same lines in every run, so a line is news only if the job has stopped printing the
+//! key's latest version. A correction that somebody else has made never counts as such, because the job
+//! has never printed it.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 
 use rusqlite::{Connection, Result};
 
-use crate::store::db::Lossy;
-use crate::store::inbox::record::relation::conflict_key;
+use super::latest::{content_of, is_taken_back, newest_standing};
+use crate::store::inbox::record::event_group;
 use crate::store::inbox::{Fact, OWN, Record};
 
-/// A held correction whose facts are out of date.
+/// The fingerprints that a run has printed for one key, each with its line if that can be queued.
+pub(crate) type Contents = BTreeMap<String, Option<u64>>;
+
+/// A correction whose facts are out of date.
 #[derive(Clone)]
 pub(crate) enum Update {
     Printed { message_id: String },
-    Withdrawn { message_id: String },
+    TakenBack { message_id: String },
 }
 
-pub(crate) fn is_withdrawn(inbox: &Connection, record: &Record) -> Result<bool> {
-    Fact::NoLongerPrinted.is_true_of(inbox, record.message.message_id.as_str())
+fn has_printed(inbox: &Connection, job: &str, version: &Record) -> Result<bool> {
+    let jobs = Fact::Printed.values(inbox, version.message.message_id.as_str())?;
+    Ok(jobs.iter().any(|name| name == job))
 }
 
-/// Whether a job has printed it, and still does.
-pub(crate) fn is_current(inbox: &Connection, record: &Record) -> Result<bool> {
-    let was_printed = Fact::Printed.is_true_of(inbox, record.message.message_id.as_str())?;
-    Ok(was_printed && !is_withdrawn(inbox, record)?)
+/// The line with which `job` returns to an earlier version of `key`, if it does.
+pub(crate) fn returning_line(
+    inbox: &Connection,
+    job: &str,
+    key: &str,
+    printed: &Contents,
+) -> Result<Option<u64>> {
+    let Some(latest) = newest_standing(inbox, OWN, key)? else {
+        return Ok(None);
+    };
+    let is_own = !latest.is_conflict() || has_printed(inbox, job, &latest)?;
+    if !is_own || printed.contains_key(&content_of(inbox, &latest)?) {
+        return Ok(None);
+    }
+
+    for version in event_group::versions(inbox, OWN, key)?.iter().rev() {
+        if let Some(line) = printed.get(&content_of(inbox, version)?) {
+            return Ok(*line);
+        }
+    }
+    Ok(None)
 }
 
-/// What changes if `job` has printed `key` with exactly these `fingerprints`.
+/// What changes for the held corrections of `key`, if `job` has printed exactly these contents.
 pub(crate) fn updates(
     inbox: &Connection,
     job: &str,
     key: &str,
-    fingerprints: &BTreeSet<String>,
+    printed: &Contents,
 ) -> Result<Vec<Update>> {
-    let printed_keys = Vec::from_iter(fingerprints.iter().map(|one| conflict_key(key, one)));
-    let mut select = inbox.prepare_cached(
-        "SELECT message_id, dedup_key FROM inbox INDEXED BY inbox_derived
-          WHERE source = ?1 AND role = 'CONFLICT' AND status = 'HELD'
-            AND dedup_key > ?2 || '#' AND dedup_key < ?2 || '$' AND parent = ?2",
-    )?;
-
     let mut updates = Vec::new();
-    let mut rows = select.query([OWN, key])?;
-    while let Some(row) = rows.next()? {
-        let message_id: String = row.lossy("message_id")?;
-        let is_printed = printed_keys.contains(&row.lossy("dedup_key")?);
-        let was_printed = Fact::Printed
-            .values(inbox, &message_id)?
-            .iter()
-            .any(|name| name == job);
-        let is_withdrawn = Fact::NoLongerPrinted.is_true_of(inbox, &message_id)?;
+    for version in event_group::versions(inbox, OWN, key)? {
+        if !version.is_held_conflict() {
+            continue;
+        }
+        let is_printed = printed.contains_key(&content_of(inbox, &version)?);
+        let was_printed = has_printed(inbox, job, &version)?;
+        let is_taken_back = is_taken_back(inbox, &version)?;
 
-        if is_printed && (!was_printed || is_withdrawn) {
+        let message_id = version.message.message_id.to_string();
+        if is_printed && (!was_printed || is_taken_back) {
             updates.push(Update::Printed { message_id });
-        } else if !is_printed && was_printed && !is_withdrawn {
-            updates.push(Update::Withdrawn { message_id });
+        } else if !is_printed && was_printed && !is_taken_back {
+            updates.push(Update::TakenBack { message_id });
         }
     }
     Ok(updates)

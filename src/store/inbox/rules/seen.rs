@@ -25,6 +25,8 @@ const SELECT_DECISIONS: &str = "
     SELECT id FROM audit WHERE target = ?1 AND id > ?2 AND before <> after AND after IN ('PENDING', 'HELD', 'CANCELLED')";
 const SELECT_ROW_UPDATES: &str =
     "SELECT id FROM audit WHERE target = ?1 AND id > ?2 AND did = 'UPDATE_ROW'";
+const SELECT_CORRECTIONS: &str =
+    "SELECT id FROM audit WHERE target = ?1 AND id > ?2 AND did = 'CORRECT'";
 /// Releases, settlements, holds and new times, also those that keep the status, and those of a lookup.
 const SELECT_OWN_DECISIONS: &str = "
     SELECT id FROM audit WHERE target = ?1 AND id > ?2
@@ -58,6 +60,7 @@ pub(crate) struct Seen {
 /// What has happened to the messages of one event since the question.
 #[derive(Default)]
 struct News {
+    /// Or the application has returned to an earlier one.
     has_new_member: bool,
     /// The rows that somebody has released, held or cancelled.
     decided: Vec<i64>,
@@ -216,7 +219,8 @@ impl Seen {
     fn news(&self, inbox: &Connection, source: &str, key: &str) -> Result<News> {
         let mut news = News::default();
         for member in event_group::members(inbox, source, key)? {
-            news.has_new_member |= member.relation.is_some() && member.id > self.last_row;
+            news.has_new_member |= member.relation.is_some() && member.id > self.last_row
+                || self.has_missed(inbox, SELECT_CORRECTIONS, &member)?;
 
             // A replacement counts by its release alone, so that a double click is harmless.
             let is_decided = self.has_missed(inbox, SELECT_DECISIONS, &member)?;

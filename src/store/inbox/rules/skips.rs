@@ -4,7 +4,7 @@
 //! |---|---|---|---|
 //! | A newer version of its key is waiting | yes | yes | yes |
 //! | Its original was cancelled with a job's first run | yes | yes | yes |
-//! | Its job no longer prints it | | yes | |
+//! | Its application has taken it back | | yes | |
 //! | A bulk cancellation has matched it after its request | yes | | |
 //! | Its list is on hold | yes | | |
 //! | A correction had another number, and nobody has decided on it | yes | | |
@@ -26,14 +26,14 @@ use super::handled::is_result_handled;
 use super::holds::whole_list::ListHold;
 use super::resend::{Proof, forbidding_bulk_resend, has_invalid_number, is_advisable};
 use super::same_text::SameTexts;
-use super::{lost_fallback, printed, versions};
+use super::{latest, lost_fallback, versions};
 use crate::base::clock::{self, Now};
 use crate::base::text::shell;
 use crate::config::Settings;
 use crate::model::message::MessageId;
 use crate::model::{first, reason};
 use crate::policy::{Policy, route};
-use crate::store::inbox::record::{age, event_group};
+use crate::store::inbox::record::age;
 use crate::store::inbox::{Fact, Record};
 
 /// A bulk action that follows the rule.
@@ -51,7 +51,7 @@ pub(crate) enum Skip {
     NewerVersion(MessageId),
     NumberCorrected,
     FirstRunCancelled,
-    NoLongerPrinted,
+    TakenBack,
     MatchedCancellation,
     ListOnHold,
     InvalidNumber,
@@ -85,7 +85,10 @@ impl Bulk {
         if self.skips_as_copy(inbox, record)? {
             return Ok(Some(Skip::Copy));
         }
-        if let Some(newer) = self.newer_version(inbox, record, settings)? {
+        if self == Self::Replace && latest::is_taken_back(inbox, record)? {
+            return Ok(Some(Skip::TakenBack));
+        }
+        if let Some(newer) = newer_version(inbox, record, settings)? {
             return Ok(Some(Skip::NewerVersion(newer)));
         }
         let id = record.message.message_id.as_str();
@@ -105,8 +108,7 @@ impl Bulk {
             Self::Resend | Self::ResendOnPage => {
                 expiry(inbox, record, settings)?.map(Skip::OutOfDate)
             }
-            Self::Replace => printed::is_withdrawn(inbox, record)?.then_some(Skip::NoLongerPrinted),
-            Self::Restored => None,
+            Self::Replace | Self::Restored => None,
         })
     }
 
@@ -117,41 +119,28 @@ impl Bulk {
             Self::Replace | Self::Restored => false,
         })
     }
+}
 
-    /// The newest waiting version that came after this message.
-    pub(crate) fn newer_version(
-        self,
-        inbox: &Connection,
-        record: &Record,
-        settings: &Settings,
-    ) -> Result<Option<MessageId>> {
-        if !versions::may_have_others(inbox, record)? {
-            return Ok(None);
-        }
+/// The newest waiting version that the application has named after this message.
+pub(crate) fn newer_version(
+    inbox: &Connection,
+    record: &Record,
+    settings: &Settings,
+) -> Result<Option<MessageId>> {
+    // Such a route prefers a first text that can still go to any later one for its recipient.
+    let is_preferred = record.status.is_waiting()
+        && record.relation.is_none()
+        && route::keeps_first(settings, &record.message.kind);
+    let identity = |Record { message, .. }: &Record| {
+        first::identity(&message.kind, &message.recipient, &message.payload)
+    };
 
-        // Such a route prefers a first text that can still go to any later one for its recipient.
-        let is_preferred = record.status.is_waiting()
-            && record.relation.is_none()
-            && route::keeps_first(settings, &record.message.kind);
-        let identity = |Record { message, .. }: &Record| {
-            first::identity(&message.kind, &message.recipient, &message.payload)
-        };
-
-        let mut later = event_group::later_versions(inbox, record)?;
-        later.retain(|other| other.status.is_waiting());
-        if is_preferred {
-            later.retain(|other| identity(other) != identity(record));
-        }
-
-        // A job can go back to an earlier correction, which then is the one to send.
-        for newer in later.into_iter().rev() {
-            let is_withdrawn = newer.is_held_conflict() && printed::is_withdrawn(inbox, &newer)?;
-            if self != Self::Replace || !is_withdrawn {
-                return Ok(Some(newer.message.message_id));
-            }
-        }
-        Ok(None)
+    let mut newer = latest::newer_versions(inbox, record)?;
+    newer.retain(|other| other.status.is_waiting());
+    if is_preferred {
+        newer.retain(|other| identity(other) != identity(record));
     }
+    Ok(newer.pop().map(|newest| newest.message.message_id))
 }
 
 /// Whether the page's "Send all again" covers the message, judging by what is stored.
@@ -242,7 +231,7 @@ impl fmt::Display for Skip {
             }
             Self::NumberCorrected => "a correction with its key had another number",
             Self::FirstRunCancelled => "its original was cancelled with its job's first run",
-            Self::NoLongerPrinted => "its job now prints another version of this key",
+            Self::TakenBack => "its application now has another version of this key",
             Self::MatchedCancellation => "it has matched a bulk cancellation",
             Self::ListOnHold => "its list is on hold",
             Self::InvalidNumber => "the vendor says that its number is invalid",

@@ -5,14 +5,16 @@ use rusqlite::{Connection, params};
 
 use crate::model::condition::{DestinationCondition, Scope, SourceCondition};
 use crate::model::content::Rendered;
+use crate::model::fingerprint::original_key;
 use crate::model::lifecycle::Status;
 use crate::model::message::MessageId;
-use crate::model::reason::ReasonCode;
+use crate::model::reason::{ReasonCode, markers};
 use crate::store::inbox::queue::claim::URGENCIES;
+use crate::store::inbox::queue::repeats::{LaterRow, Repeat};
 use crate::store::inbox::record::behind::Behind::{Confirmation, EarlierMessage};
 use crate::store::inbox::record::event_group::may_have_derived;
 use crate::store::inbox::sources::IS_SHARED;
-use crate::store::inbox::{Arrival, InitialStatus, Turn, has_key};
+use crate::store::inbox::{Arrival, InitialStatus, Turn, has_key, known_key};
 
 /// The prefix of the reason of a message that is HELD because another agent may have sent it.
 pub(crate) const MAY_BE_SENT: &str = "MAY_BE_SENT:";
@@ -94,7 +96,8 @@ pub(crate) fn could_be_sent(inbox: &Connection, source: &str) -> rusqlite::Resul
 }
 
 impl Turn<'_> {
-    /// Ingests a row of a shared outbox, and blocks it until [`Turn::confirm`].
+    /// Ingests a row of a shared outbox, and blocks it until [`Turn::confirm`]. For a repeat that needs no
+    /// version of its own, it returns the id of another row.
     pub(crate) fn ingest_shared(
         &self,
         source: &str,
@@ -103,9 +106,20 @@ impl Turn<'_> {
         keeps_first: bool,
     ) -> rusqlite::Result<MessageId> {
         let key = &arrival.message.dedup_key;
+        let is_repeat = arrival.initial.reason() == Some(markers::REPEAT);
+        if let Some(first_key) = original_key(key).filter(|_| is_repeat) {
+            if keeps_first && let Some(first) = known_key(self, source, first_key)? {
+                return Ok(first.message_id);
+            }
+            let row = LaterRow::default();
+            if let Repeat::Of(id) = self.take_repeat(source, first_key, &arrival.message, row)? {
+                return Ok(id);
+            }
+        }
+
         let follows_corrections =
             may_have_derived(self, source, key)? && !has_key(self, source, key)?;
-        let id = self.admit(source, arrival, rendered, keeps_first)?;
+        let id = self.admit(source, arrival, rendered, keeps_first, None)?;
         if follows_corrections && !keeps_first {
             self.hold_for_earlier_corrections(source, key)?;
         }

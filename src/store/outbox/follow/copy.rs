@@ -28,15 +28,12 @@ use rusqlite::types::Value;
 use rusqlite::{Connection, OptionalExtension, Result, params};
 
 use super::cursor::{Cursor, Review, Treatment, application_time_ms};
-use super::ignored::Dispute;
-use super::row::text;
 use super::row::{Identity, Purpose, UNREADABLE, hash};
 use super::{Log, LogRow, Mirror, Page, ignored};
 use crate::base::{clock, kill};
 use crate::config::Settings;
 use crate::model::fingerprint;
 use crate::model::reason::{Holds, ReasonCode};
-use crate::policy::route;
 use crate::store::db::{DbError, Lossy, dropped_sync};
 use crate::store::inbox::{self, queries::usage::deleted_until_ms};
 use crate::store::outbox::requests;
@@ -92,7 +89,6 @@ pub(crate) struct CopyRules<'a> {
     /// A message that was created before this time may have been sent, and its key deleted since.
     too_old_before_ms: i64,
     destinations: Vec<&'a str>,
-    settings: Option<&'a Settings>,
 }
 
 impl<'a> CopyRules<'a> {
@@ -100,7 +96,6 @@ impl<'a> CopyRules<'a> {
     pub(super) const NONE: Self = Self {
         too_old_before_ms: i64::MIN,
         destinations: Vec::new(),
-        settings: None,
     };
 
     pub(crate) fn read(inbox: &Connection, settings: &'a Settings) -> Result<Self> {
@@ -113,7 +108,6 @@ impl<'a> CopyRules<'a> {
 
         Ok(Self {
             too_old_before_ms: by_age_ms.max(deleted_ms),
-            settings: Some(settings),
             destinations: settings
                 .destinations
                 .iter()
@@ -283,12 +277,10 @@ impl<'a> Copier<'a> {
 
         // Hold any message that this row may have been meant to cancel or reschedule.
         match (row.purpose(), &known_fingerprint) {
-            (Purpose::InvalidRequest, _) => {
-                ignored::dispute(self.mirror, &row.dedup_key, Dispute::Request)?
-            }
+            (Purpose::InvalidRequest, _) => ignored::dispute(self.mirror, &row.dedup_key)?,
             (Purpose::Message, Some(_)) if self.cursor.columns.may_be_a_request(row) => {
                 self.cursor.columns.has_held_rows = true;
-                ignored::dispute(self.mirror, &row.dedup_key, Dispute::Request)?
+                ignored::dispute(self.mirror, &row.dedup_key)?
             }
             (Purpose::Request, None) => {
                 ignored::dispute_other_spellings(self.mirror, &row.dedup_key)?
@@ -306,12 +298,14 @@ impl<'a> Copier<'a> {
                 self.insert_request(row, &identity)?;
             }
             (_, Some(known)) if !fingerprint::tells_apart(&known, &row.fingerprint()) => {
-                self.count_duplicate(row);
-                self.dispute_other_time(row, true)?;
-                self.note_difference(row)?
+                self.note_difference(row)?;
+                if self.may_be_news(row)? {
+                    self.insert_message(row, key, None)?;
+                } else {
+                    self.count_duplicate(row);
+                }
             }
             (_, Some(_)) => {
-                self.dispute_other_time(row, false)?;
                 if matches!(self.treatment(row)?, Treatment::Send | Treatment::Hold(_)) {
                     ignored::note_cancelled_correction(self.mirror, self.source, row)?;
                 }
@@ -347,14 +341,11 @@ impl<'a> Copier<'a> {
         }
     }
 
-    fn dispute_other_time(&self, row: &LogRow, repeats_first: bool) -> Result<()> {
-        let keeps_first = |settings| route::keeps_first(settings, &text(&row.kind));
-        let is_ignored = self.rules.settings.is_none_or(keeps_first)
-            || matches!(self.treatment(row)?, Treatment::Skip | Treatment::TooOld);
-        if is_ignored || row.purpose() != Purpose::Message {
-            return Ok(());
-        }
-        ignored::dispute_other_time(self.mirror, row, self.now_ms, repeats_first)
+    /// Whether the inbox must judge a row that has the content of its key's first one.
+    fn may_be_news(&self, row: &LogRow) -> Result<bool> {
+        Ok(row.purpose() == Purpose::Message
+            && matches!(self.treatment(row)?, Treatment::Send | Treatment::Hold(_))
+            && !ignored::is_retry(self.mirror, row, self.now_ms)?)
     }
 
     fn note_difference(&self, row: &LogRow) -> Result<()> {

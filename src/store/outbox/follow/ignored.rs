@@ -2,8 +2,8 @@
 //! The mirror notes each in the commit that copies it, and the relay passes the notes on to the
 //! inbox.
 //!
-//! A row that may contradict a waiting message also holds that. An exact copy of an earlier row holds
-//! nothing, and is reported only after a cancellation. A route with `keep_first` ignores all repeats.
+//! An invalid request also holds the message that it may have meant. An exact copy of an earlier row is
+//! reported only after a cancellation. Whether a repeat holds anything is for the inbox to decide.
 
 use rusqlite::types::Value;
 use rusqlite::{Connection, OptionalExtension, Result, params};
@@ -11,54 +11,24 @@ use rusqlite::{Connection, OptionalExtension, Result, params};
 use super::row::{Purpose, inbox_key, integer, text};
 use super::{LogRow, Mirror, TABLE, spellings};
 use crate::model::fingerprint::canonical;
-use crate::model::message::MessageId;
 use crate::model::reason::{Holds, ReasonCode};
 use crate::model::unused::UnusedInput;
 use crate::store::db::{DbError, Lossy};
-use crate::store::inbox::record::relation::conflict_id;
+use crate::store::inbox::rules::latest::SAME_TIME_MS;
 use crate::store::outbox::sqlite::unused::{self, Note, Notes};
 
 /// The notes that the inbox does not have yet.
 pub(crate) struct Ignored {
     pub(crate) unused: Notes,
     /// The keys of the messages to hold.
-    pub(crate) disputed: Vec<(Dispute, String)>,
+    pub(crate) disputed: Vec<String>,
 }
 
-/// How a later row contradicts a message.
-#[derive(Clone, Copy)]
-pub(crate) enum Dispute {
-    /// It is an invalid request, or one for another spelling of the key.
-    Request,
-    /// It repeats the message with another send time.
-    Time,
-}
-
-/// A repeat whose send time differs by at most this is taken for a retry that has computed it anew.
-const SAME_TIME_MS: i64 = 3_600_000;
-
-impl Dispute {
-    const ALL: [Self; 2] = [Self::Request, Self::Time];
-
-    /// How its keys in `outbox_meta` begin, without the colon.
-    fn prefix(self) -> &'static str {
-        match self {
-            Self::Request => "disputed",
-            Self::Time => "retimed",
-        }
-    }
-
-    pub(crate) fn hold_reason(self) -> String {
-        let what = match self {
-            Self::Request => {
-                "may be meant to cancel or reschedule it, but has an invalid action or another spelling of its key"
-            }
-            Self::Time => {
-                "repeats it with another send time. If that is right, reschedule it first"
-            }
-        };
-        ReasonCode::RowChanged.with(format_args!("a later row in {TABLE} {what}"))
-    }
+/// The hold of a message for which a later row may be a request.
+pub(crate) fn disputed_reason() -> String {
+    ReasonCode::RowChanged.with(format_args!(
+        "a later row in {TABLE} may be meant to cancel or reschedule it, but has an invalid action or another spelling of its key"
+    ))
 }
 
 impl Mirror {
@@ -66,21 +36,17 @@ impl Mirror {
         let read = || {
             let mirror = self.connection();
             // Every round calls this, so the usual case costs one statement.
-            let any = "SELECT 1 FROM outbox_meta WHERE key > 'disputed:' AND key < 'disputed;' OR key > 'retimed:' AND key < 'retimed;'
-                          OR key > 'unused:' AND key < 'unused;'";
+            let any = "SELECT 1 FROM outbox_meta WHERE key > 'disputed:' AND key < 'disputed;' OR key > 'unused:' AND key < 'unused;'";
             if !mirror.prepare_cached(any)?.exists([])? {
                 return Ok(None);
             }
 
-            let mut select = mirror.prepare_cached(
-                "SELECT value FROM outbox_meta WHERE key > ?1 || ':' AND key < ?1 || ';'",
-            )?;
-            let mut disputed = Vec::new();
-            for dispute in Dispute::ALL {
-                for key in select.query_map([dispute.prefix()], |row| row.lossy(0))? {
-                    disputed.push((dispute, key?));
-                }
-            }
+            let disputed = mirror
+                .prepare_cached(
+                    "SELECT value FROM outbox_meta WHERE key > 'disputed:' AND key < 'disputed;'",
+                )?
+                .query_map([], |row| row.lossy(0))?
+                .collect::<Result<_>>()?;
             Ok(Some(Ignored {
                 unused: Notes::read(mirror)?,
                 disputed,
@@ -93,9 +59,9 @@ impl Mirror {
     pub(crate) fn forget(&self, ignored: Ignored) -> Result<(), DbError> {
         let delete = || {
             let tx = self.begin()?;
-            for (dispute, key) in ignored.disputed {
-                tx.prepare_cached("DELETE FROM outbox_meta WHERE key = ?1 || ':' || ?2")?
-                    .execute([dispute.prefix(), &key])?;
+            for key in ignored.disputed {
+                tx.prepare_cached("DELETE FROM outbox_meta WHERE key = 'disputed:' || ?1")?
+                    .execute([key])?;
             }
             ignored.unused.delete(&tx)?;
             tx.commit()
@@ -105,7 +71,7 @@ impl Mirror {
 }
 
 /// Holds the message with this key, whether or not it is ingested yet.
-pub(super) fn dispute(mirror: &Connection, key: &Value, why: Dispute) -> Result<()> {
+pub(super) fn dispute(mirror: &Connection, key: &Value) -> Result<()> {
     let waiting: Option<Option<String>> = mirror
         .prepare_cached(
             "SELECT reason FROM outbox WHERE dedup_key = ?1 AND status IN ('PENDING', 'PUBLISHING')",
@@ -114,7 +80,7 @@ pub(super) fn dispute(mirror: &Connection, key: &Value, why: Dispute) -> Result<
         .optional()?;
     if let Some(reason) = waiting {
         let holds = Holds::parse(reason.as_deref())
-            .with(&Holds::parse(Some(&why.hold_reason())))
+            .with(&Holds::parse(Some(&disputed_reason())))
             .to_string();
         mirror.execute(
             "UPDATE outbox SET reason = ?2 WHERE dedup_key = ?1",
@@ -124,8 +90,8 @@ pub(super) fn dispute(mirror: &Connection, key: &Value, why: Dispute) -> Result<
 
     mirror
         .execute(
-            "INSERT OR IGNORE INTO outbox_meta (key, value) VALUES (?1 || ':' || ?2, ?2)",
-            [why.prefix(), &inbox_key(key)],
+            "INSERT OR IGNORE INTO outbox_meta (key, value) VALUES ('disputed:' || ?1, ?1)",
+            [inbox_key(key)],
         )
         .map(drop)
 }
@@ -134,51 +100,23 @@ pub(super) fn dispute(mirror: &Connection, key: &Value, why: Dispute) -> Result<
 /// request may have meant those.
 pub(super) fn dispute_other_spellings(mirror: &Connection, key: &Value) -> Result<()> {
     for other in spellings::of(mirror, &text(key))? {
-        dispute(mirror, &other, Dispute::Request)?;
+        dispute(mirror, &other)?;
     }
     Ok(())
 }
 
-/// Holds a scheduled message that this row repeats for another time. That is the key's first message,
-/// or else one of its corrections.
-pub(super) fn dispute_other_time(
-    mirror: &Connection,
-    row: &LogRow,
-    now_ms: i64,
-    repeats_first: bool,
-) -> Result<()> {
+/// Whether a row with the content of its key's first one is certainly a retry. The trigger
+/// `outbox_same_key` makes the same test for an outbox.
+pub(super) fn is_retry(mirror: &Connection, row: &LogRow, now_ms: i64) -> Result<bool> {
+    let sql = format!(
+        "SELECT 1 FROM outbox_conflict WHERE dedup_key = ?1
+         UNION ALL SELECT 1 FROM outbox_meta WHERE key = 'repeated:' || ?1
+         UNION ALL SELECT 1 FROM ({FIRST}) WHERE status IN ('PENDING', 'PUBLISHING', 'PUBLISHED') AND time_ms > created_at_ms
+                      AND abs(time_ms * 1.0 - ifnull(nullif(?2, 0), ?3)) > {SAME_TIME_MS}"
+    );
     let created_ms = row.plausible_created_ms().unwrap_or(now_ms);
-    let mut values = Vec::from(params![row.dedup_key, row.not_before_ms, created_ms]);
-    let note;
-    let earlier = if repeats_first {
-        FIRST
-    } else {
-        note = correction_id(mirror, row)?;
-        values.extend(params![note, row.kind, row.recipient, row.payload]);
-        CORRECTION
-    };
-
-    let differs = mirror
-        .prepare_cached(&format!(
-            "SELECT 1 FROM ({}) WHERE time_ms > created_at_ms AND abs(time_ms * 1.0 - ifnull(nullif(?2, 0), ?3)) > {SAME_TIME_MS}",
-            with_time(earlier)
-        ))?
-        .exists(&*values)?;
-
-    if differs && !is_exact_repeat(mirror, row)? {
-        dispute(mirror, &row.dedup_key, Dispute::Time)?;
-    }
-    Ok(())
-}
-
-/// The id that a correction with this row's content has in the inbox.
-fn correction_id(mirror: &Connection, row: &LogRow) -> Result<MessageId> {
-    let first: String = mirror
-        .prepare_cached("SELECT message_id FROM outbox WHERE dedup_key = ?1")?
-        .query_row([&row.dedup_key], |found| found.lossy(0))
-        .optional()?
-        .unwrap_or_default();
-    Ok(conflict_id(&MessageId::new(first), &row.fingerprint()))
+    let values = params![row.dedup_key, row.not_before_ms, created_ms];
+    Ok(!mirror.prepare_cached(&sql)?.exists(values)?)
 }
 
 /// Notes a value that has no effect, in a request or in a row that repeats the key and content of
@@ -247,25 +185,11 @@ fn is_cancelled(mirror: &Connection, key: &Value) -> Result<bool> {
         .exists([key])
 }
 
-/// The first message with the key `?1`.
-const FIRST: &str = "SELECT * FROM outbox WHERE dedup_key = ?1";
-/// The times of its correction that has the id `?4` or, until it is ingested, the content `?5` to `?7`.
-const CORRECTION: &str = "
-    SELECT value ->> 'not_before_ms' AS not_before_ms, value ->> 'created_at_ms' AS created_at_ms
-      FROM outbox_meta WHERE key = 'correction:' || ?4 AND json_valid(value)
-    UNION ALL
-    SELECT * FROM (SELECT not_before_ms, created_at_ms FROM outbox_conflict
-                    WHERE dedup_key = ?1 AND (kind, recipient, payload) = (?5, ?6, ?7) ORDER BY id)
-    LIMIT 1";
-
-/// Adds `time_ms` to a selection: the send time after the unanswered requests for the key `?1`.
-fn with_time(message: &str) -> String {
-    format!(
-        "SELECT *, ifnull((SELECT not_before_ms FROM outbox_request
-                            WHERE dedup_key = ?1 AND result IS NULL AND action = 'reschedule' ORDER BY id DESC), not_before_ms) AS time_ms
-           FROM ({message})"
-    )
-}
+/// The first message with the key `?1`. Its `time_ms` is the send time after the unanswered requests.
+const FIRST: &str = "
+    SELECT *, ifnull((SELECT not_before_ms FROM outbox_request
+                       WHERE dedup_key = ?1 AND result IS NULL AND action = 'reschedule' ORDER BY id DESC), not_before_ms) AS time_ms
+      FROM outbox WHERE dedup_key = ?1";
 
 /// The first option in which a repeat differs from its message. Two send times count as equal if
 /// both had passed when their rows were created, because both mean "at once".
@@ -278,8 +202,7 @@ fn differing_option(mirror: &Connection, row: &LogRow) -> Result<Option<String>>
                          WHEN destination IS NOT ?6 THEN 'destination'
                          WHEN ordering_key IS NOT ?7 AND recipient <> '' THEN 'ordering_key'
                          WHEN priority IS NOT ?8 THEN 'priority' END
-               FROM ({})",
-            with_time(FIRST)
+               FROM ({FIRST})"
         ))?
         .query_row(
             params![row.dedup_key, row.not_before_ms, row.created_at_ms, row.expires_at_ms, row.class, row.destination, row.ordering_key, row.priority],

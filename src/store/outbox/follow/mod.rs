@@ -31,6 +31,7 @@ mod values;
 pub(crate) use self::copy::{Copied, CopyRules, Position};
 pub(crate) use self::cursor::{Existing, Review};
 pub(crate) use self::edits::Edit;
+pub(crate) use self::ignored::disputed_reason;
 pub(crate) use self::mirror::{Kinship, Mirror};
 pub(crate) use self::row::LogRow;
 pub(crate) use self::sqlite::{Description, SqliteLog, TABLE};

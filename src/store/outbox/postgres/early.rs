@@ -1,18 +1,19 @@
 //! Claims the rows that a person must see before they are due.
 //!
-//! - A claimed original brings its corrections with it, because the inbox can hold it only if it has them.
-//! - The only agent of an outbox also takes each correction at once, with its original, as it does in
-//!   SQLite. Among several agents, that could put the versions of a key on different servers.
+//! - A correction is taken at once, as in SQLite, unless another agent has its original.
+//! - A claimed version brings the others of its key, because the inbox can hold one only if it has them.
 //! - A row whose send time is too far ahead is taken so that it needs attention.
 //!
 //! No index finds such rows, so each search reads the rows that are new since the last. Ids do not commit
 //! in order, so all waiting rows are read once a minute.
 
+use std::collections::HashSet;
 use std::time::{Duration, Instant};
 
 use tokio_postgres::types::Type;
 use tokio_postgres::{Client, Error};
 
+use super::encoding::{Bytes, as_bytes};
 use super::{MESSAGE, POLL, Server, read};
 use crate::base::clock;
 use crate::store::db::DbError;
@@ -26,29 +27,54 @@ const FOUND_MAX: usize = 100;
 /// A row must not pass the earlier ones with its ordering key, unless it will be held.
 const MAY_BE_TAKEN: &str = "(reason LIKE 'OTHER_CONTENT:%' OR ordering_key IS NULL OR id = onceward.first_of(ordering_key))";
 
-/// Holds for a correction, called `row`, unless its original waits behind another row. Both are then
-/// claimed when the original's turn has come.
-const ORIGINAL_MAY_BE_TAKEN: &str = "NOT EXISTS (
-    SELECT FROM (SELECT id, status, ordering_key FROM onceward.outbox
-                  WHERE dedup_key = regexp_replace(row.dedup_key, '#0:[0-9a-f]{32}$', '') OFFSET 0) AS original
-     WHERE status = 'PENDING' AND id <> onceward.first_of(ordering_key))";
+/// The key that a row's application has given it.
+const FIRST_KEY: &str = "regexp_replace(row.dedup_key, '#0:[0-9a-f]{32}$', '')";
 
-/// The other versions of the keys that the agent `$1` has just claimed. Among several agents, only an
-/// original brings them. OFFSET 0 makes this a search of the key's index.
-fn versions(is_only_agent: bool) -> String {
+/// Holds for a correction, called `row`, that the agent `$1` takes at once. If its original waits behind
+/// another row, both are claimed when the original's turn has come.
+fn is_early_correction() -> String {
     format!(
-        "SELECT version.id FROM onceward.outbox AS claimed, regexp_replace(dedup_key, '#0:[0-9a-f]{{32}}$', '') AS key, LATERAL (
+        "row.reason LIKE 'OTHER_CONTENT:%' AND NOT EXISTS (
+           SELECT FROM (SELECT id, status, ordering_key, claimed_by FROM onceward.outbox WHERE dedup_key = {FIRST_KEY} OFFSET 0) AS original
+            WHERE status = 'PENDING' AND id <> onceward.first_of(ordering_key)
+               OR claimed_by IN (SELECT id FROM onceward.agent WHERE id <> $1 AND seen_at IS NOT NULL))"
+    )
+}
+
+/// The other versions of the keys that the agent `$1` has just claimed. OFFSET 0 makes this a search of the
+/// key's index.
+fn versions() -> String {
+    format!(
+        "SELECT version.id FROM onceward.outbox AS row, {FIRST_KEY} AS key, LATERAL (
            SELECT id FROM onceward.outbox WHERE dedup_key = key UNION ALL
            SELECT id FROM onceward.outbox WHERE dedup_key > key || '#0:' AND dedup_key < key || '#0;' OFFSET 0) AS version
-          WHERE claimed_by = $1 AND status = 'PUBLISHING' AND ({is_only_agent} OR dedup_key = key)"
+          WHERE claimed_by = $1 AND status = 'PUBLISHING'"
     )
+}
+
+/// The keys of this agent's unfinished messages that have a correction which it has yet to ingest.
+pub(super) fn corrected_keys(
+    server: &mut Server,
+    agent: &String,
+) -> Result<HashSet<String>, DbError> {
+    let sql = format!(
+        "SELECT {} FROM (SELECT {FIRST_KEY} AS key FROM onceward.outbox AS row WHERE claimed_by = $1 AND status = 'PUBLISHED') AS own,
+                LATERAL (SELECT FROM (SELECT * FROM onceward.outbox WHERE dedup_key > key || '#0:' AND dedup_key < key || '#0;' OFFSET 0) AS row
+                          WHERE status = 'PENDING' AND {} OR status = 'PUBLISHING' AND claimed_by = $1 LIMIT 1) AS correction",
+        as_bytes(&["key"]),
+        is_early_correction()
+    );
+    let rows = server.ask(&sql, &[(agent, Type::TEXT)])?;
+    Ok(rows
+        .iter()
+        .map(|row| row.get::<_, Bytes<'_>>(0).key())
+        .collect())
 }
 
 #[derive(Default)]
 pub(super) struct EarlyRows {
     /// The rows for the next claim.
     found: Vec<i64>,
-    is_only_agent: bool,
     /// The highest id at the last complete search.
     last_id: i64,
     next_search: Option<Instant>,
@@ -57,19 +83,9 @@ pub(super) struct EarlyRows {
 
 impl EarlyRows {
     /// Searches, if it is time to. Returns how many rows await the next claim.
-    pub(super) fn find(
-        &mut self,
-        server: &mut Server,
-        is_only_agent: bool,
-    ) -> Result<u32, DbError> {
+    pub(super) fn find(&mut self, server: &mut Server, agent: &String) -> Result<u32, DbError> {
         let now = clock::mono();
         let has_come = |moment: Option<Instant>| moment.is_none_or(|moment| moment <= now);
-        if self.is_only_agent != is_only_agent {
-            *self = Self {
-                is_only_agent,
-                ..Self::default()
-            };
-        }
 
         if self.found.is_empty() && has_come(self.next_search) {
             let is_whole = has_come(self.next_whole_search);
@@ -85,12 +101,13 @@ impl EarlyRows {
             let sql = format!(
                 "SELECT (SELECT coalesce(max(id), 0) FROM onceward.outbox), ARRAY(
                    SELECT id FROM (SELECT id, dedup_key, status, reason, ordering_key, not_before_ms FROM onceward.outbox WHERE {range} {} OFFSET 0) AS row
-                    WHERE status = 'PENDING' AND ({is_only_agent} AND reason LIKE 'OTHER_CONTENT:%' AND {ORIGINAL_MAY_BE_TAKEN} OR {})
+                    WHERE status = 'PENDING' AND ({} OR {})
                       AND {MAY_BE_TAKEN} LIMIT {FOUND_MAX})",
                 if is_whole { "AND status = 'PENDING'" } else { "" },
+                is_early_correction(),
                 far_ahead("not_before_ms", "onceward.now_ms()")
             );
-            let row = server.ask(&sql, &[])?.remove(0);
+            let row = server.ask(&sql, &[(agent, Type::TEXT)])?.remove(0);
 
             self.found = row.get(1);
             self.next_search = Some(now + POLL);
@@ -125,7 +142,7 @@ impl EarlyRows {
             return Ok(());
         }
 
-        let others = claim(client, agent, &versions(self.is_only_agent)).await?;
+        let others = claim(client, agent, &versions()).await?;
         if !others.is_empty() {
             // A correction holds the versions that were ingested before it.
             rows.extend(others);

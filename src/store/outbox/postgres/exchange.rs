@@ -6,6 +6,7 @@ use super::early::EarlyRows;
 use super::encoding::{storable, with_keys};
 use super::{BEGIN, IS_KNOWN, MESSAGE, PostgresOutbox, aside, patterns, read};
 use crate::model::message::MessageId;
+use crate::model::reason::markers;
 use crate::store::db::DbError;
 use crate::store::inbox::StatusChange;
 use crate::store::inbox::queue::due::{CLOSE_DEADLINE_MS, DEADLINES_EXAMINED_MAX};
@@ -77,7 +78,7 @@ impl PostgresOutbox {
 }
 
 /// Marks `taken` rows PUBLISHED, and returns how many the agent still owned. It may send them only
-/// after the commit.
+/// after the commit. Deletes the repeats for which the inbox has made no message.
 async fn mark_published(
     client: &tokio_postgres::Client,
     agent: &String,
@@ -93,14 +94,26 @@ async fn mark_published(
         .map(|taken| taken.message_id.as_str())
         .collect();
 
-    client
-        .execute_typed(
-            "UPDATE onceward.outbox AS row SET status = 'PUBLISHED', message_id = taken.message_id, updated_at_ms = onceward.now_ms()
-               FROM unnest($2, $3) AS taken (id, message_id)
-              WHERE row.id = taken.id AND row.status = 'PUBLISHING' AND row.claimed_by = $1",
-            &[(agent, Type::TEXT), (&rows, Type::INT8_ARRAY), (&ids, Type::TEXT_ARRAY)],
+    // Only a PENDING row can be deleted together with its key.
+    let marked = client
+        .query_typed_one(
+            "WITH marked AS (
+               UPDATE onceward.outbox AS row SET message_id = taken.message_id, updated_at_ms = onceward.now_ms(),
+                      status = CASE WHEN reason = $4 AND row.message_id <> taken.message_id THEN 'PENDING' ELSE 'PUBLISHED' END
+                 FROM unnest($2, $3) AS taken (id, message_id)
+                WHERE row.id = taken.id AND row.status = 'PUBLISHING' AND row.claimed_by = $1 RETURNING row.id, status)
+             SELECT count(*), array_agg(id) FILTER (WHERE status = 'PENDING') AS repeats FROM marked",
+            &[(agent, Type::TEXT), (&rows, Type::INT8_ARRAY), (&ids, Type::TEXT_ARRAY), (&markers::REPEAT, Type::TEXT)],
         )
-        .await
+        .await?;
+
+    if let Some(repeats) = marked.try_get::<_, Option<Vec<i64>>>("repeats")? {
+        let delete = "DELETE FROM onceward.outbox WHERE id = ANY ($1)";
+        client
+            .execute_typed(delete, &[(&repeats, Type::INT8_ARRAY)])
+            .await?;
+    }
+    Ok(marked.try_get::<_, i64>("count")?.unsigned_abs())
 }
 
 /// Writes statuses back, up to the change `cursor`. Skips the rows that an application has locked,

@@ -100,7 +100,7 @@ impl PostgresOutbox {
             is_new: row.get("is_new"),
         };
         let waiting = if self.clocks_agree {
-            let early = self.early.find(&mut self.server, self.agents.len() == 1)?;
+            let early = self.early.find(&mut self.server, &self.agent)?;
             row.get::<_, i64>("rows_waiting") as u32 + early
         } else {
             0

@@ -2,8 +2,7 @@
 //! agent handles the requests for messages without an owner, through
 //! `onceward.handle_unowned_requests`.
 //!
-//! A scheduled key conflict has the reason `OTHER_CONTENT` at once, and becomes HELD when it is
-//! due. Cancelling its key adds a request for it.
+//! A key conflict has a row of its own, so cancelling its key adds a request for it.
 //!
 //! If a finished message's row was deleted, the result is TOO_LATE. If a failover lost the row, it
 //! can be UNKNOWN_KEY until the row is restored.
@@ -12,14 +11,14 @@ use tokio_postgres::types::{ToSql, Type};
 use tokio_postgres::{Client, Error, Row};
 
 use super::encoding::{Bytes, as_bytes, storable, with_keys};
-use super::{BEGIN, POLL, PostgresOutbox, Server};
+use super::{BEGIN, POLL, PostgresOutbox, Server, early};
 use crate::base::clock;
 use crate::store::db::DbError;
 use crate::store::inbox::Record;
 use crate::store::inbox::actions::requests::{
     Answer, AnsweredCancel, Decision, OutboxRequest, RequestedAction, Revised,
 };
-use crate::store::outbox::requests::{RequestTable, Selection, log_unmatched};
+use crate::store::outbox::requests::{Corrections, RequestTable, Selection, log_unmatched};
 
 /// The requests for the messages of the agent `$1`. `LIMIT 1` forces one index lookup per request,
 /// whatever the statistics.
@@ -55,6 +54,13 @@ impl RequestTable for PostgresOutbox {
             Selection::Keys(keys) => self.requests_of_claimed(keys),
             Selection::Oldest { after, limit } => self.oldest_requests(after, limit),
         }
+    }
+
+    fn corrections(&mut self) -> Result<Corrections, DbError> {
+        Ok(Corrections {
+            keys: early::corrected_keys(&mut self.server, &self.agent)?,
+            ..Corrections::default()
+        })
     }
 
     fn write_back(&mut self, answers: &[Answer], revisions: &[Revised]) -> Result<usize, DbError> {
@@ -294,7 +300,6 @@ fn read(row: &Row) -> Result<OutboxRequest, Error> {
         awaits_ingestion: row.try_get("awaits_ingestion")?,
         last_conflict_id: None,
         replay_at_ms: None,
-        is_answered_unseen: false,
     })
 }
 

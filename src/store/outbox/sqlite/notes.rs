@@ -4,6 +4,8 @@
 //! - `revision:KEY` is the [`Revision`] of a row that the agent has changed. No clock orders two
 //!   copies of a message, so `adopt` compares their revisions.
 //! - `correction:ID` is a key conflict that has left `outbox_conflict`, until its message ends.
+//! - `repeated:KEY` says that the key's first row may not be its latest, so the trigger must pass every
+//!   repeat on.
 
 use rusqlite::{OptionalExtension, Result, params};
 use serde::{Deserialize, Serialize};
@@ -36,12 +38,23 @@ pub(super) fn set_revision(
     Ok(())
 }
 
-/// Deletes some revisions of rows that can no longer change, and returns whether there were any.
-pub(super) fn delete_old_revisions(file: &OutboxFile) -> Result<bool> {
+/// Notes the key of a row that is about to leave `outbox_conflict`.
+pub(super) fn note_repeated(file: &OutboxFile, conflict: i64) -> Result<()> {
+    const NOTE: &str = "INSERT OR IGNORE INTO outbox_meta (key, value) SELECT 'repeated:' || dedup_key, 1 FROM outbox_conflict WHERE id = ?1";
+
+    file.prepare_cached(NOTE)?.execute([conflict]).map(drop)
+}
+
+/// Deletes some revisions of rows that can no longer change, and some notes of repeats whose first row is
+/// gone. Returns whether there were any.
+pub(super) fn delete_old_notes(file: &OutboxFile) -> Result<bool> {
     const OLD: &str = "
         SELECT key FROM outbox_meta AS note WHERE key > 'revision:' AND key < 'revision;' AND NOT EXISTS (
           SELECT 1 FROM outbox WHERE dedup_key = substr(note.key, 10)
-             AND (status IN ('PENDING', 'PUBLISHING', 'PUBLISHED') OR reason GLOB 'ROW_REMOVED:*' AND recipient <> '')) LIMIT 500";
+             AND (status IN ('PENDING', 'PUBLISHING', 'PUBLISHED') OR reason GLOB 'ROW_REMOVED:*' AND recipient <> ''))
+        UNION ALL
+        SELECT key FROM outbox_meta AS note WHERE key > 'repeated:' AND key < 'repeated;' AND NOT EXISTS (
+          SELECT 1 FROM outbox WHERE dedup_key = substr(note.key, 10)) LIMIT 500";
 
     // Reading first avoids taking the write lock for nothing.
     if !file.prepare(OLD)?.exists([])? {

@@ -43,7 +43,9 @@ pub(crate) fn put_ingested(outbox: &mut Connection, messages: &[Message]) -> rus
     let tx = outbox.transaction_with_behavior(TransactionBehavior::Immediate)?;
 
     for message in messages {
-        if let Inserted::New(_) = put_one(&tx, message)? {
+        if original_of(&tx, &message.dedup_key)?.is_none()
+            && let Inserted::New(_) = put_one(&tx, message)?
+        {
             tx.prepare_cached("UPDATE outbox SET message_id = ?2 WHERE dedup_key = ?1")?
                 .execute(params![message.dedup_key, message.message_id])?;
         }
@@ -51,6 +53,12 @@ pub(crate) fn put_ingested(outbox: &mut Connection, messages: &[Message]) -> rus
 
     tx.commit()?;
     dropped_sync::check(outbox)
+}
+
+/// Makes the trigger pass the repeats of this key on, because its row is about to be out of date.
+pub(crate) fn pass_repeats(outbox: &Connection, key: &str) -> rusqlite::Result<()> {
+    let note = "INSERT OR IGNORE INTO outbox_meta (key, value) VALUES ('repeated:' || ?1, 1)";
+    outbox.execute(note, [key]).map(drop)
 }
 
 /// Like [`put`], but rolls the transaction back.
@@ -102,13 +110,17 @@ fn put_all(tx: &Connection, messages: &[Message]) -> rusqlite::Result<Vec<Insert
 }
 
 fn put_one(tx: &Connection, message: &Message) -> rusqlite::Result<Inserted> {
-    // The trigger compares bytes, but equivalent content is not a conflict.
     let original = original_of(tx, &message.dedup_key)?;
-    if let Some(original) = &original
-        && !fingerprint::tells_apart(&original.fingerprint, &fingerprint::of(message))
-    {
-        return Ok(Inserted::Same(original.message_id.clone()));
-    }
+    let same = original
+        .as_ref()
+        .filter(|first| !fingerprint::tells_apart(&first.fingerprint(), &fingerprint::of(message)));
+    // The trigger decides whether a repeat is a retry. It compares bytes, so it gets the original's.
+    let (recipient, payload) = match same {
+        None => (&message.recipient, &message.payload),
+        Some(first) if !first.recipient.is_empty() => (&first.recipient, &first.payload),
+        // The content of an erased customer must not be stored again.
+        Some(wiped) => return Ok(Inserted::Same(wiped.message_id.clone())),
+    };
 
     let mut insert = tx.prepare_cached(&format!(
         "INSERT INTO outbox ({MESSAGE}) VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12) RETURNING message_id"
@@ -117,8 +129,8 @@ fn put_one(tx: &Connection, message: &Message) -> rusqlite::Result<Inserted> {
     let values = params![
         message.dedup_key,
         message.kind,
-        message.recipient,
-        message.payload,
+        recipient,
+        payload,
         message.class.as_str(),
         message.destination,
         message.ordering_key,
@@ -130,7 +142,11 @@ fn put_one(tx: &Connection, message: &Message) -> rusqlite::Result<Inserted> {
     ];
     let inserted = insert.query_row(values, |row| row.get("message_id"));
 
-    match inserted.optional() {
+    let inserted = inserted.optional();
+    if let (Some(first), Ok(_)) = (same, &inserted) {
+        return Ok(Inserted::Same(first.message_id.clone()));
+    }
+    match inserted {
         Ok(Some(message_id)) => Ok(Inserted::New(message_id)),
         // The trigger `outbox_same_key` has diverted the row to `outbox_conflict`.
         Ok(None) => {
@@ -148,24 +164,24 @@ fn put_one(tx: &Connection, message: &Message) -> rusqlite::Result<Inserted> {
 /// The row that already has a key.
 struct Original {
     message_id: String,
-    fingerprint: String,
+    kind: String,
+    recipient: String,
+    payload: String,
+}
+
+impl Original {
+    fn fingerprint(&self) -> String {
+        fingerprint::of_parts(&self.kind, &self.recipient, &self.payload)
+    }
 }
 
 fn original_of(tx: &Connection, key: &str) -> rusqlite::Result<Option<Original>> {
-    let mut select = tx.prepare_cached(
+    tx.prepare_cached(
         "SELECT message_id, kind, recipient, payload FROM outbox WHERE dedup_key = ?1",
-    )?;
-
-    let found = select.query_row([key], |row| {
-        let text = |column: &str| row.get_ref(column)?.as_str().map_err(Error::from);
-        let kind = text("kind")?;
-        let recipient = text("recipient")?;
-        let payload = text("payload")?;
-
-        Ok(Original {
-            message_id: row.get("message_id")?,
-            fingerprint: fingerprint::of_parts(kind, recipient, payload),
-        })
-    });
-    found.optional()
+    )?
+    .query_row(
+        [key],
+        |row| from_row!(row => Original { message_id, kind, recipient, payload }),
+    )
+    .optional()
 }

@@ -18,7 +18,7 @@ use super::{OutboxFile, SqliteOutbox, key, owner};
 use crate::base::clock::wall_ms;
 use crate::store::db::{self, DbError, Lossy, dropped_sync};
 use crate::store::inbox::actions::requests::{Answer, OutboxRequest, RequestedAction, Revised};
-use crate::store::outbox::requests::{RequestTable, Selection, time_of_log_row};
+use crate::store::outbox::requests::{Corrections, RequestTable, Selection, time_of_log_row};
 
 const SELECT: &str = "
     SELECT id, request_id, dedup_key, action, not_before_ms, last_conflict_id, reason, message_id IS NOT NULL AND (
@@ -55,6 +55,21 @@ impl RequestTable for SqliteOutbox {
             .map(|request| request.request_id.clone())
             .collect();
         Ok(requests)
+    }
+
+    fn corrections(&mut self) -> Result<Corrections, DbError> {
+        self.with(|file| {
+            let mut select =
+                file.prepare("SELECT id, dedup_key FROM outbox_conflict ORDER BY id")?;
+            let mut rows = select.query([])?;
+
+            let mut found = Corrections::default();
+            while let Some(row) = rows.next()? {
+                found.keys.extend(key::read(row.get_ref("dedup_key")?));
+                found.last_row = row.get("id")?;
+            }
+            Ok(found)
+        })
     }
 
     fn write_back(&mut self, answers: &[Answer], revisions: &[Revised]) -> Result<usize, DbError> {
@@ -207,7 +222,6 @@ fn read(file: &OutboxFile, row: &Row<'_>) -> rusqlite::Result<OutboxRequest> {
         action: RequestedAction::parse(&text("action")?, row.lossy("not_before_ms")?),
         awaits_ingestion: row.get("awaits_ingestion")?,
         last_conflict_id: row.lossy("last_conflict_id")?,
-        is_answered_unseen: file.is_mirror(),
     })
 }
 

@@ -17,7 +17,7 @@ impl SqliteOutbox {
     ) -> Result<bool, DbError> {
         let after = self.retention_cursor;
         let is_new_pass = after == 0;
-        if is_new_pass && self.with(notes::delete_old_revisions)? {
+        if is_new_pass && self.with(notes::delete_old_notes)? {
             return Ok(true);
         }
 

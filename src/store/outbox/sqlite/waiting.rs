@@ -1,13 +1,13 @@
 //! Read-only queries for operators, mostly about rows that are not ingested yet.
 
-use std::collections::{BTreeSet, HashSet};
+use std::collections::BTreeSet;
 use std::path::Path;
 
 use rusqlite::params_from_iter;
 use rusqlite::types::Value;
 
 use super::claim::PRIORITY_VERSION;
-use super::{MESSAGE, OutboxFile, SqliteOutbox, key, read};
+use super::{MESSAGE, OutboxFile, key, read};
 use crate::model::recipient::Region;
 use crate::store::db::{DbError, Lossy};
 use crate::store::inbox::Filter;
@@ -15,31 +15,6 @@ use crate::store::outbox::{Place, Row};
 
 /// How many rows at the front of the queue may be in the inbox without being marked PUBLISHED.
 const CLAIMED_MAX: u32 = 512;
-
-/// The rows of `outbox_conflict` at one moment.
-#[derive(Default)]
-pub(crate) struct Corrections {
-    pub(crate) keys: HashSet<String>,
-    /// They are ingested in the order of their ids, and this one last.
-    pub(crate) last_row: i64,
-}
-
-impl SqliteOutbox {
-    pub(crate) fn corrections(&mut self) -> Result<Corrections, DbError> {
-        self.with(|file| {
-            let mut select =
-                file.prepare("SELECT id, dedup_key FROM outbox_conflict ORDER BY id")?;
-            let mut rows = select.query([])?;
-
-            let mut found = Corrections::default();
-            while let Some(row) = rows.next()? {
-                found.keys.extend(key::read(row.get_ref("dedup_key")?));
-                found.last_row = row.get("id")?;
-            }
-            Ok(found)
-        })
-    }
-}
 
 /// The number of rows that wait to be ingested, and the creation time of the oldest one in UTC
 /// milliseconds. A claimed row is left out if `is_taken` returns true for its key, which means that

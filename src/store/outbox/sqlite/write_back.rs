@@ -61,6 +61,7 @@ fn mark_published(tx: &OutboxFile, taken: &[Taken]) -> Result<()> {
             }
             Place::Conflict(id) => {
                 notes::keep_correction(tx, id, message_id)?;
+                notes::note_repeated(tx, id)?;
                 tx.prepare_cached(DELETE_CONFLICT)?.execute([id])?;
             }
         }

@@ -95,10 +95,12 @@ impl Visit<'_> {
     }
 
     /// The warning for an original that is sent beside other versions, and the links to those.
-    pub(super) fn versions_beside(&self, plan: &Changed) -> Result<Value, Refusal> {
+    pub(super) fn versions_beside(&self, one: &Summary, plan: &Changed) -> Result<Value, Refusal> {
         let others = &plan.other_versions;
 
-        let warning = if others.iter().any(Record::is_conflict) {
+        let warning = if others.iter().any(Record::is_conflict)
+            && self.explain_return(one)?.is_none()
+        {
             self.words.say(
                 "This message has been corrected. It goes with the old number and text, and does not replace the correction.",
                 "고친 메시지가 따로 있습니다. 이 메시지는 고치기 전의 번호와 내용으로 발송되며, 고친 메시지는 그대로 남습니다.",

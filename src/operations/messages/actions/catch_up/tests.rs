@@ -35,6 +35,7 @@ fn turn_and_round() {
 
 fn reschedule(key: &str, not_before_ms: i64) -> Reschedule {
     Reschedule {
+        is_from_application: false,
         message: key.into(),
         not_before_ms,
         source: None,

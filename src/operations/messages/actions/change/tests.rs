@@ -154,7 +154,7 @@ fn only_an_unknown_outcome_is_settled_and_none_is_handled() {
 }
 
 #[test]
-fn a_cancellation_spares_a_correction_and_ends_the_resends_of_a_list() {
+fn a_cancellation_ends_a_keys_corrections_and_the_resends_of_a_list() {
     at_desk("", |desk| {
         desk.add("a", &[]);
         desk.correct("a#2", &[]);
@@ -168,7 +168,7 @@ fn a_cancellation_spares_a_correction_and_ends_the_resends_of_a_list() {
         });
         assert_eq!(desk.all("PENDING"), "a");
         desk.ask(named(Action::Cancel, "a"));
-        assert_eq!(desk.all("CANCELLED"), "a");
+        assert_eq!(desk.all("CANCELLED"), "a, a#2");
 
         add_row(&desk.server.outbox(), "batch:week:3", "");
         desk.add_rejected("batch:week:1", &[]);

@@ -30,6 +30,7 @@ fn a_version_that_arrives_in_the_same_turn_stops_every_action() {
         desk.add("b", &[ERROR]);
         desk.add_rejected("c", &[]);
         let later = Reschedule {
+            is_from_application: false,
             message: "a".into(),
             not_before_ms: 9_000_000_000_000,
             source: None,

@@ -18,7 +18,7 @@ use crate::store::inbox::destinations::failover;
 use crate::store::inbox::record::event_group::{is_superseded, named_by};
 use crate::store::inbox::rules::resend::{Proof, eligibility, is_advisable};
 use crate::store::inbox::rules::same_text::SameTexts;
-use crate::store::inbox::rules::skips::{Bulk, is_offered_in_bulk};
+use crate::store::inbox::rules::skips::{self, is_offered_in_bulk};
 use crate::store::inbox::{Fact, Record};
 
 /// Whether to offer `resend`, judging by what is stored. Asks no vendor.
@@ -133,7 +133,7 @@ pub(super) fn has_correction(
     record: &Record,
     settings: &Settings,
 ) -> rusqlite::Result<bool> {
-    let waiting = Bulk::Resend.newer_version(inbox, record, settings)?;
+    let waiting = skips::newer_version(inbox, record, settings)?;
     let id = record.message.message_id.as_str();
 
     Ok(waiting.is_some()

@@ -4,6 +4,7 @@
 use super::{Decision, OutboxRequest, RequestedAction};
 use crate::base::clock;
 use crate::model::lifecycle::Status;
+use crate::model::message::Message;
 use crate::model::reason::ReasonCode;
 use crate::store::inbox::record::doubt::Cause;
 use crate::store::inbox::record::event_group;
@@ -188,6 +189,27 @@ impl Turn<'_> {
         Ok(Some(decision))
     }
 
+    /// Follows the reschedule that an application has asked for. After a refusal, the old time is wrong,
+    /// and the application may never read the answer.
+    pub(crate) fn follow_up_reschedule(
+        &self,
+        messages: &[Record],
+        not_before_ms: i64,
+        decision: &Decision,
+    ) -> rusqlite::Result<()> {
+        let why = "its application has rescheduled it past its deadline. Cancel it, and insert a new message with a new key";
+        for record in messages.iter().filter(|one| one.status.is_waiting()) {
+            match decision {
+                Decision::Applied => self.note_statement(record, self.now_ms, not_before_ms)?,
+                Decision::Refused(_) => {
+                    self.hold(&[record.id], &ReasonCode::RowChanged.with(why))?
+                }
+                Decision::TooLate(_) | Decision::UnknownKey(_) => {}
+            }
+        }
+        Ok(())
+    }
+
     /// Reschedules one message, which must have been read in this turn. A HELD or PARKED message
     /// keeps its status.
     fn reschedule_one(
@@ -238,13 +260,8 @@ impl Turn<'_> {
             let detail = format!("it is {status}. Insert a new message with a new dedup_key");
             return Ok(Decision::Refused(ReasonCode::AlreadyEnded.with(detail)));
         }
-        if message
-            .expires_at_ms
-            .is_some_and(|deadline_ms| deadline_ms <= not_before_ms.max(asked_at_ms))
-        {
-            let detail =
-                "it would expire first. Cancel it, and insert a new message with a new dedup_key";
-            return Ok(Decision::Refused(ReasonCode::PastDeadline.with(detail)));
+        if let Some(refusal) = past_deadline(message, not_before_ms.max(asked_at_ms)) {
+            return Ok(refusal);
         }
 
         // A past time means "at once", so `max_age` and the quiet hours count from the request.
@@ -280,6 +297,13 @@ impl Record {
             && why_too_late(self).is_none()
             && deadline_ms.is_none_or(|deadline_ms| deadline_ms > now_ms)
     }
+}
+
+/// The refusal of a send time at which the message would have expired.
+pub(crate) fn past_deadline(message: &Message, send_ms: i64) -> Option<Decision> {
+    let detail = "it would expire first. Cancel it, and insert a new message with a new dedup_key";
+    (message.expires_at_ms? <= send_ms)
+        .then(|| Decision::Refused(ReasonCode::PastDeadline.with(detail)))
 }
 
 /// Why it is too late to cancel or reschedule the message. `None` if it has certainly not reached

@@ -21,16 +21,16 @@ use std::ops::Range;
 
 use rusqlite::{OptionalExtension, params};
 
-pub(crate) use self::actions::Cancellation;
 use self::actions::NewTime;
+pub(crate) use self::actions::{Cancellation, past_deadline};
 pub(crate) use self::blocked::{BlockedMessage, blocked_scheduled, is_blocked};
 pub(crate) use self::repeated::left_to_cancel;
 pub(crate) use self::replay::{AnsweredCancel, needs_replay};
 pub(crate) use self::revision::{Content, Revised, revised};
 use crate::model::message::MessageId;
 use crate::model::reason::ReasonCode;
-use crate::store::inbox::history::facts::APPLICATION;
-use crate::store::inbox::{By, Did, Record, Turn};
+use crate::store::inbox::history::facts::by_application;
+use crate::store::inbox::{Did, Record, Turn};
 
 /// Valid send times: Unix milliseconds with 13 digits.
 pub(crate) const VALID_TIMES: Range<i64> = 1_000_000_000_000..10_000_000_000_000;
@@ -50,8 +50,6 @@ pub struct OutboxRequest {
     /// When the request was made, or `i64::MAX` if that is unknown. Set only for a replay: a
     /// followed table has the request from a history that this agent lacks.
     pub(crate) replay_at_ms: Option<i64>,
-    /// It is from a followed table, whose application gets no answer.
-    pub(crate) is_answered_unseen: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -282,12 +280,7 @@ impl Turn<'_> {
                 let Some(decision) = self.reschedule_to(messages, new_time, &by)? else {
                     return Ok(None);
                 };
-                if request.is_answered_unseen && matches!(decision, Decision::Refused(_)) {
-                    // The old time is wrong now, and nobody else would learn of that.
-                    let ids = Vec::from_iter(messages.iter().map(|record| record.id));
-                    let why = "a later row reschedules it past its deadline. Cancel it, and insert a new message with a new key";
-                    self.hold(&ids, &ReasonCode::RowChanged.with(why))?;
-                }
+                self.follow_up_reschedule(messages, not_before_ms, &decision)?;
                 decision
             }
         };
@@ -299,8 +292,4 @@ impl Turn<'_> {
         .execute(params![self.now_ms, source, request.request_id, message_id, decision.result(), decision.reason()])?;
         Ok(Some(decision))
     }
-}
-
-fn by_application(source: &str, did: Did) -> By {
-    By::new(format!("{APPLICATION}{source})"), did, None)
 }

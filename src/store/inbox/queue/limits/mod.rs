@@ -4,7 +4,7 @@
 //! A counted message is an *admission*. `total` counts them by the time of the claim: they are
 //! numbered, and a quota of N is used up if the Nth latest is within its window. `same_text` and
 //! `per_recipient` count them by when they were meant to go, so that a backlog is not taken for a
-//! runaway job.
+//! runaway job. But nobody wants a backlog of one text on a phone, so there `same_text` uses both times.
 //!
 //! Admissions store only keyed hashes. They are deleted after the longest period, or once an
 //! outage's backlog is gone. Downtime counts as elapsed time once the clock is trusted.
@@ -61,6 +61,7 @@ struct Admission {
     /// When the message was meant to go.
     due_ms: i64,
     is_scheduled: bool,
+    is_to_phone: bool,
 }
 
 /// Why a limit holds a message.
@@ -74,6 +75,7 @@ struct Excess {
 struct Hashes {
     recipient: i64,
     content: i64,
+    is_to_phone: bool,
 }
 
 impl Hashes {
@@ -91,7 +93,11 @@ impl Hashes {
         let text = fingerprint::canonical(&payload);
         let content = hash(&format!("{recipient} {}", text));
 
-        Self { recipient, content }
+        Self {
+            recipient,
+            content,
+            is_to_phone: keys.first().is_some_and(|key| key.starts_with('+')),
+        }
     }
 }
 
@@ -231,7 +237,8 @@ impl<'a> Limiter<'a> {
         let Admission {
             content, due_ms, ..
         } = *admission;
-        let found = repeats::find(self.turn, content, due_ms, window, counts)?;
+        let sent_ms = admission.is_to_phone.then_some(admission.at_ms);
+        let found = repeats::find(self.turn, content, due_ms, sent_ms, window, counts)?;
         repeats::forget(self.turn, &found.unsent)?;
 
         let why = "it repeats a recent message to the same recipient ([limits] same_text)";
@@ -292,7 +299,11 @@ impl<'a> Limiter<'a> {
 
     fn admission(&self, message: &Message, settings: &Settings) -> rusqlite::Result<Admission> {
         let &Basis { ref key, at_ms } = self.basis()?;
-        let Hashes { recipient, content } = Hashes::of(key, message, settings);
+        let Hashes {
+            recipient,
+            content,
+            is_to_phone,
+        } = Hashes::of(key, message, settings);
         let due_ms = at_ms - lateness::age_ms(message.meant_ms(), self.reading.wall.ms);
 
         Ok(Admission {
@@ -301,6 +312,7 @@ impl<'a> Limiter<'a> {
             content,
             due_ms,
             is_scheduled: message.not_before_ms > message.created_at_ms,
+            is_to_phone,
         })
     }
 

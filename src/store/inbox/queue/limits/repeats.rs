@@ -23,18 +23,20 @@ pub(super) struct Found {
 }
 
 /// Searches among the matches that `counts`. It gets the ID of a match's message, which an old
-/// admission lacks.
+/// admission lacks. With `sent_ms`, a match is also close if it was sent shortly before that.
 pub(super) fn find(
     inbox: &Connection,
     content: i64,
     due_ms: i64,
+    sent_ms: Option<i64>,
     window: Duration,
     counts: impl Fn(Option<&str>) -> Result<bool>,
 ) -> Result<Found> {
     let mut select = inbox.prepare_cached(
-        "SELECT seq, message_id FROM admission WHERE content = ?1 AND due_ms > ?2 - ?3 AND due_ms < ?2 + ?3",
+        "SELECT seq, message_id FROM admission WHERE content = ?1 AND due_ms > ?2 - ?3 AND due_ms < ?2 + ?3 UNION ALL
+         SELECT seq, message_id FROM admission WHERE ?4 IS NOT NULL AND content = ?1 AND at_ms > ?4 - ?3",
     )?;
-    let mut rows = select.query([content, due_ms, ms(window)])?;
+    let mut rows = select.query((content, due_ms, ms(window), sent_ms))?;
 
     let mut found = Found::default();
     while !found.is_repeat

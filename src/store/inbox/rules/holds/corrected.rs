@@ -1,8 +1,8 @@
 //! A message must not go unseen once a correction has called it into question.
 //!
-//! When a key conflict arrives, the waiting versions with another number are held with
-//! `NUMBER_CORRECTED`, and the scheduled ones with its number with `TEXT_CORRECTED`. A correction that is
-//! inserted again is a duplicate, and holds nothing.
+//! When a key conflict or a return arrives, the waiting versions with another number are held with
+//! `NUMBER_CORRECTED`. The scheduled ones with its number are held with `TEXT_CORRECTED`, unless the customer
+//! would get the same from both.
 //!
 //! A version with another number that a vendor has had cannot be held, so it gets [`Fact::NumberCorrected`] instead. It is held
 //! if it returns to the queue, and a bulk resend skips it.
@@ -12,17 +12,19 @@
 //! - **Only a decision on a named message lifts `NUMBER_CORRECTED`.** A person releases the held
 //!   message, or cancels or releases its correction. A bulk action, an erasure and an expiry say nothing
 //!   about which number is right.
-//! - **Only a cancellation of its corrections frees a message from `TEXT_CORRECTED`,** also in bulk. If a
-//!   correction is released, the earlier text is more likely to be wrong than before.
+//! - **Only a cancellation of its corrections frees a message from `TEXT_CORRECTED`,** also in bulk. One that
+//!   was released, has failed or has expired still shows that the earlier text is wrong.
 
 use std::collections::{BTreeMap, HashSet};
 
 use rusqlite::{Connection, Result};
 
 use super::Subject;
+use crate::model::fingerprint::canonical;
 use crate::model::lifecycle::Status;
-use crate::model::reason::ReasonCode;
+use crate::model::reason::{Holds, ReasonCode};
 use crate::store::inbox::record::event_group::{self, Lineage};
+use crate::store::inbox::rules::latest::{is_same_time, stands};
 use crate::store::inbox::{Fact, Record, records};
 
 pub(super) fn due(inbox: &Connection, subject: &Subject<'_>) -> Result<Option<String>> {
@@ -45,8 +47,12 @@ pub(in crate::store::inbox) fn hold_of(version: &Record, correction: &Record) ->
         return Some(reason());
     }
 
-    let is_scheduled = version.message.not_before_ms > version.message.created_at_ms;
-    is_scheduled
+    let (old, new) = (version.outgoing(), correction.outgoing());
+    let is_scheduled = old.not_before_ms > old.created_at_ms;
+    let is_the_same = old.class == new.class
+        && canonical(&old.payload) == canonical(&new.payload)
+        && is_same_time(old.not_before_ms, new.not_before_ms);
+    (is_scheduled && !is_the_same)
         .then(|| ReasonCode::TextCorrected.with("a correction with its key has other content"))
 }
 
@@ -122,7 +128,7 @@ pub(crate) fn freed_by(inbox: &Connection, decided: &Decided) -> Result<Vec<Free
                     .any(|other| other.is_held_conflict() && differs(other));
             let frees_text = are_all_cancelled
                 && held.holds().has(ReasonCode::TextCorrected)
-                && !members.iter().any(|other| still_corrects(other, held));
+                && stands(inbox, held, |id| cancelled.contains(&id))?;
 
             let mut codes = Vec::from_iter(frees_number.then_some(ReasonCode::NumberCorrected));
             codes.extend(frees_text.then_some(ReasonCode::TextCorrected));
@@ -135,30 +141,7 @@ pub(crate) fn freed_by(inbox: &Connection, decided: &Decided) -> Result<Vec<Free
     Ok(freed)
 }
 
-/// Whether `other` is a later version that waits, or may have gone.
-pub(in crate::store::inbox) fn still_corrects(other: &Record, held: &Record) -> bool {
-    // A shared outbox can deliver an original after its corrections.
-    let is_later = other.id > held.id || !held.is_conflict();
-    let is_open = other.status.is_waiting()
-        || matches!(other.status, Status::Sending | Status::Sent | Status::Error);
-    other.is_conflict() && is_later && is_open
-}
-
-/// Whether a message is on hold only for a correction of its text that is held too, or is among
-/// `cancelled`.
-pub(crate) fn waits_only_for_correction(
-    inbox: &Connection,
-    record: &Record,
-    cancelled: &HashSet<i64>,
-) -> Result<bool> {
-    let holds = record.holds();
-    if holds.is_empty() || !holds.without(ReasonCode::TextCorrected).is_empty() {
-        return Ok(false);
-    }
-
-    let lineage = Lineage::of(inbox, record)?;
-    let members = event_group::members(inbox, &record.source, lineage.event_key())?;
-    Ok(members
-        .iter()
-        .any(|other| other.is_held_conflict() || cancelled.contains(&other.id)))
+/// Whether a message is on hold only for a correction of its text.
+pub(crate) fn waits_only_for_correction(holds: Holds<'_>) -> bool {
+    !holds.is_empty() && holds.without(ReasonCode::TextCorrected).is_empty()
 }

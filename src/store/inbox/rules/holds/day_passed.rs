@@ -1,9 +1,8 @@
 //! Holds a "see you tomorrow" that an outage, or the quiet hours after it, would deliver on a later day.
-//! A word for today counts only in a scheduled message, because "your order has shipped today" is still
-//! worth sending late.
+//! A word for today counts only in a scheduled message without a deadline. "Your order has shipped today" is
+//! still worth sending late, and a deadline says how late.
 //!
-//! The words are only a guess, so the message does not expire. A deadline says exactly how late it may
-//! go, and a list gives one to such a text itself.
+//! The words are only a guess, so the message does not expire. A list gives such a text a deadline instead.
 
 use rusqlite::Result;
 
@@ -19,6 +18,9 @@ use crate::store::inbox::history::time_changes::time_changes;
 use crate::store::inbox::record::event_group::Lineage;
 use crate::store::inbox::record::{age, list_keys};
 
+/// "The next day". In an application's text, it mostly states a policy, such as when orders are shipped.
+const POLICY_WORD: &str = "익일";
+
 pub(super) fn due(
     context: Context<'_>,
     subject: &Subject<'_>,
@@ -27,10 +29,10 @@ pub(super) fn due(
     let is_unread = match occasion {
         // Only a copy that a filter makes inherits its original's age.
         Occasion::Resend => context.is_in_bulk,
-        // Whoever lifts a restore's hold from many messages has not read their texts.
+        // Whoever releases many messages has not read their texts, unless this is the hold to lift.
         Occasion::Release => {
             let record = subject.record(context.inbox)?;
-            context.is_in_bulk && record.holds().iter().any(|hold| hold.code.implies_doubt())
+            context.is_in_bulk && !record.holds().has(ReasonCode::DayPassed)
         }
         _ => true,
     };
@@ -58,8 +60,7 @@ pub(in crate::store::inbox) fn missed_time(
 ) -> Result<Option<i64>> {
     let Context { inbox, now_ms, .. } = context;
     let message = &*subject.message;
-    let has_own_rule =
-        message.expires_at_ms.is_some() || message.dedup_key.starts_with(list_keys::PREFIX);
+    let has_own_rule = message.dedup_key.starts_with(list_keys::PREFIX);
     let (Some(settings), false) = (context.settings, has_own_rule) else {
         return Ok(None);
     };
@@ -76,15 +77,18 @@ pub(in crate::store::inbox) fn missed_time(
 
     let texts = render::final_texts(settings, message);
     let names_a_day = |skips_today| {
-        texts
+        let mut found = texts
             .iter()
-            .any(|one| DayWords::find(&one.text, skips_today).is_some())
+            .filter_map(|one| DayWords::find(&one.text, skips_today));
+        found.any(|words| words.stems().any(|stem| stem != POLICY_WORD))
     };
     if !names_a_day(false) {
         return Ok(None);
     }
     let lineage = Lineage::of(inbox, &*subject.record(inbox)?)?;
-    if !names_a_day(true) && !is_scheduled(message) && !is_scheduled(&lineage.first().message) {
+    let counts_today = message.expires_at_ms.is_none()
+        && (is_scheduled(message) || is_scheduled(&lineage.first().message));
+    if !names_a_day(true) && !counts_today {
         return Ok(None);
     }
 

@@ -431,15 +431,7 @@ fn a_row_that_may_be_a_cancellation_holds_its_message() {
             .starts_with("invalid ROW_CHANGED, padded ROW_CHANGED, renamed ROW_CHANGED")
     );
     assert_eq!(
-        Vec::from_iter(
-            shop.mirror
-                .ignored()
-                .unwrap()
-                .unwrap()
-                .disputed
-                .into_iter()
-                .map(|(_, key)| key)
-        ),
+        shop.mirror.ignored().unwrap().unwrap().disputed,
         ["invalid", "padded", "renamed"]
     );
 }

@@ -421,7 +421,7 @@ fn retention_keeps_the_revision_of_a_row_that_may_still_be_sent() {
         "INSERT INTO outbox_meta SELECT 'revision:' || dedup_key, 't1.' FROM outbox",
     );
 
-    outbox.with(notes::delete_old_revisions).unwrap();
+    outbox.with(notes::delete_old_notes).unwrap();
     assert_eq!(
         select(
             &test.file,
