@@ -96,7 +96,7 @@ fn windows_slide_and_survive_restarts_and_clock_jumps() {
 }
 
 #[test]
-fn reminders_for_different_days_are_no_repeats_even_if_they_are_sent_together() {
+fn records_for_different_days_are_no_repeats_even_if_they_are_sent_together() {
     let world = World::with("[limits]\nsame_text = '1d'");
     let _agent = world.start();
     let now_ms = world.now_ms();
@@ -106,6 +106,7 @@ fn reminders_for_different_days_are_no_repeats_even_if_they_are_sent_together() 
             &world,
             key,
             &[
+                ("recipient", "'store-1'"),
                 ("created_at_ms", &days_ago(9)),
                 ("not_before_ms", &days_ago(days)),
             ],

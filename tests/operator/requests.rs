@@ -406,7 +406,7 @@ fn what_may_reach_a_customer_twice_is_counted_before_it_goes() {
 }
 
 #[test]
-fn a_key_finds_all_that_came_under_it_and_only_an_id_cancels_the_conflict() {
+fn a_key_finds_and_cancels_all_that_came_under_it() {
     let world = World::new();
     world.add("k", State::Pending, |_| {});
     world.add("k", State::Pending, |message| {
@@ -439,7 +439,7 @@ fn a_key_finds_all_that_came_under_it_and_only_an_id_cancels_the_conflict() {
     );
     assert_eq!(
         [cancel("k"), cancel("k"), cancel(&other.message_id)],
-        [1, 0, 1]
+        [2, 0, 0]
     );
 }
 

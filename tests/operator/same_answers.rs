@@ -392,7 +392,7 @@ impl Here {
         });
         [
             all("inbox", "SELECT group_concat(concat_ws(' ', dedup_key, status, substr(reason, 1, instr(reason, ':')), iif(due_ms > unixepoch() * 1000 + 60000, 'later', '')), '\n') FROM inbox"),
-            all("inbox", "SELECT group_concat(concat_ws(' ', did, iif(did = 'PAGE', '', target), before, after, note), '\n') FROM audit"),
+            all("inbox", "SELECT group_concat(concat_ws(' ', did, iif(did IN ('PAGE', 'CORRECT'), '', target), before, after, note), '\n') FROM audit"),
             all("inbox", "SELECT group_concat(name || (paused_at_ms > 0) || coalesce(paused_note, '')) FROM destination WHERE paused_at_ms > 0"),
             all("inbox", "SELECT group_concat(name) FROM source"),
             all("outbox", "SELECT group_concat(recipient) FROM suppress"),

@@ -260,21 +260,24 @@ fn key_conflict(key: &str, original_id: &str) -> String {
 
 fn already_known(message: &NewMessage, id: &str, status: Option<Status>) -> String {
     let advice = match status {
-        Some(Status::Pending) if message.not_before_ms.is_some() => {
+        Some(Status::Pending | Status::Held) if message.not_before_ms.is_some() => {
             let id = shell::quoted(id);
-            format!(" To move it, run `onceward reschedule {id} --at TIME`.")
+            format!(
+                " It keeps its time, and is held if the new one differs by over an hour. To move it, run `onceward reschedule {id} --at TIME`, and release it."
+            )
         }
         Some(Status::Cancelled | Status::Expired | Status::Skipped | Status::Failed) => {
-            " To send it, use a new key, unless a correction has replaced it.".into()
+            " Nothing was changed. To send it, use a new key, unless a correction has replaced it."
+                .into()
         }
-        _ => String::new(),
+        _ => " Nothing was changed.".into(),
     };
     let status = status
         .map(|status| format!(", and its message is {status}"))
         .unwrap_or_default();
 
     format!(
-        "The key {:?} is already known{status}. Nothing was changed.{advice}",
+        "The key {:?} is already known{status}.{advice}",
         message.dedup_key
     )
 }

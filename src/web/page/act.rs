@@ -60,7 +60,7 @@ impl Visit<'_> {
             reason = reason.map(|reason| words.fixed(&reason));
         }
         if let Some(returned) = self.explain_return(one)? {
-            reason = Some(returned.into());
+            reason = Some(returned);
         }
         if let Some(why) = self.why_undelivered(&*self.operator.read()?, one)? {
             reason = Some(full_stop(&why));

@@ -3,6 +3,7 @@
 
 use minijinja::{Value, context};
 
+use super::words::say;
 use super::{Privacy, Visit};
 use crate::model::fingerprint::original_key;
 use crate::model::lifecycle::Status;
@@ -130,15 +131,27 @@ impl Visit<'_> {
         Ok(newest.map(|one| self.message_url(one.message.message_id.as_str())))
     }
 
-    /// Replaces the reason of a hold that says that this version is out of date, once it is not.
-    pub(super) fn explain_return(&self, message: &Summary) -> Result<Option<&str>, Refusal> {
+    /// Replaces the reason of a hold with what the application has said last, if that is another time or this
+    /// very version.
+    pub(super) fn explain_return(&self, message: &Summary) -> Result<Option<String>, Refusal> {
         let Some(record) = self.record_of(message)? else {
             return Ok(None);
         };
-        let is_wanted = latest::is_wanted_again(&*self.operator.read()?, &record)?;
-        Ok(is_wanted.then(|| self.words.say(
+        let reader = self.operator.read()?;
+        if let Some(ms) = latest::disputed_time(&reader, &record)? {
+            let at = self.words.day_at(ms);
+            return Ok(Some(say!(
+                self.words,
+                "The application has since asked for another send time: {at}. The message keeps its own unless you change that.",
+                "프로그램에서 발송 시각을 {at}(으)로 바꿔 요청했습니다. 직접 바꾸지 않으면 원래 시각에 발송됩니다."
+            )));
+        }
+
+        let is_wanted = latest::is_wanted_again(&reader, &record)?;
+        Ok(is_wanted.then(|| say!(
+            self.words,
             "The application has gone back to this version, so it is the latest. Another version is still on hold.",
-            "프로그램에서 이 내용으로 되돌렸으므로 이 메시지가 최신입니다. 다른 버전은 아직 확인 대기 중입니다.",
+            "프로그램에서 이 내용으로 되돌렸으므로 이 메시지가 최신입니다. 다른 버전은 아직 확인 대기 중입니다."
         )))
     }
 
@@ -211,7 +224,14 @@ impl Visit<'_> {
         let original = self.original(message, Privacy::Masked)?;
         let original = original.filter(|story| !story.message.opted_out);
         let original = original.map(|story| (story.message.status, story.message.message_id));
+        let mut freed = self.freed(message)?;
+        freed.retain(|one| frees_original && one.record.is_conflict());
         let (id, english, korean) = match (original, self.queued_version(message)?) {
+            _ if !freed.is_empty() => (
+                freed[0].record.message.message_id.to_string(),
+                "The earlier correction will then go.",
+                "먼저 고친 메시지가 발송됩니다.",
+            ),
             (Some((Status::Pending, id)), _) => (
                 id,
                 "The original will still go, without the correction.",

@@ -55,7 +55,7 @@ impl Visit<'_> {
             why = words.fixed(&why);
         }
         if let Some(returned) = self.explain_return(one)? {
-            why = returned.into();
+            why = returned;
         }
         let is_corrected = story
             .successor

@@ -49,7 +49,9 @@ fn a_command_names_the_whole_id_that_an_application_has_chosen() {
     let again = "onceward enqueue --key order --kind K --to 01000000001 --payload {} --at 2d";
     let said = run(&world, 0, again);
     let command = suggested(&said, "onceward reschedule");
+    wait("it is held", || world.count("HELD") == 1);
     run(&world, 0, &command.replace("TIME", "now"));
+    run(&world, 0, "onceward release order");
     wait("it is sent", || world.count("SENT") == 1);
 }
 

@@ -103,21 +103,14 @@ fn a_correction_that_its_job_has_withdrawn_waits_until_it_is_printed_again() {
     print(&customer);
     let withdrawn = branch.newest("order");
     assert_eq!(branch.world.status(&withdrawn), "HELD");
+    assert_has(&plan(), &["would cancel 2 other versions"]);
     assert_has(
-        &plan(),
-        &[
-            "1 message would be released",
-            &format!("{withdrawn}: skipped"),
-        ],
+        &branch.run(&format!("onceward release --replace {withdrawn} --dry-run")),
+        &["has taken this correction back"],
     );
-    assert_has(
-        &branch.run("onceward release --replace order --dry-run"),
-        &["no longer prints"],
-    );
-    assert!(!branch.run("onceward show order").contains("--replace"));
     assert_has(
         &branch.log_in().get(&format!("/replace?id={withdrawn}")),
-        &["no longer prints"],
+        &["has taken this correction back"],
     );
 
     print(&stranger);
@@ -346,8 +339,7 @@ fn a_withdrawn_correction_does_not_revive_one_that_its_job_never_printed() {
     print(&first);
 
     let said = branch.run("onceward release --all --replace --yes && onceward resume");
-    assert_has(&said, &["1 message was skipped"]);
-    branch.run(&format!("onceward release {original}"));
+    assert_has(&said, &["cancelled 2 other versions"]);
     branch.sends(&[&original]);
 }
 

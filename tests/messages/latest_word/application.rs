@@ -287,15 +287,6 @@ impl Application {
             .rows("inbox", "SELECT dedup_key FROM unused_input")
     }
 
-    /// Brings a row that PostgreSQL still has into the inbox, and returns its id.
-    pub fn fetch(&self, key: &str) -> String {
-        if self.source == Source::Postgres {
-            self.run(&format!("hold {key}"));
-            self.run(&format!("release {key}"));
-        }
-        self.select(key, "message_id", "TRUE").remove(0)
-    }
-
     /// Sends a scheduled message, and waits until its row says so.
     pub fn send_now(&self, id: &str) {
         self.run(&format!("release {id} --now --yes"));

@@ -51,6 +51,16 @@ fn returns(application: &mut Application) {
     application.has("early", "14:00=PENDING 15:30=CANCELLED");
     application.has("late", "14:00=CANCELLED 15:30=CANCELLED 14:00=PENDING");
 
+    // Once a person has overruled a return, the producers may go on alternating.
+    correct(application, "overruled");
+    application.run("release --replace overruled --yes");
+    application.say("overruled", &row("14:00"));
+    application.run(&format!("cancel {}", application.id("overruled", "14:00")));
+    for text in ["15:30", "14:00", "15:30", "14:00"] {
+        application.say("overruled", &row(text));
+    }
+    application.has("overruled", "14:00=CANCELLED 15:30=PENDING 14:00=CANCELLED");
+
     // The first number.
     let other = Row {
         to: NUMBERS[1],
@@ -92,6 +102,9 @@ fn returns_that_cannot_be_sent(application: &mut Application) {
     application.say("cancelled", &row("14:00"));
     application.say("cancelled", &row("15:30"));
     application.has("cancelled", "14:00=CANCELLED 15:30=CANCELLED");
+    application.say("cancelled", &row("16:00"));
+    application.say("cancelled", &row("14:00"));
+    application.has("cancelled", "14:00=CANCELLED 15:30=CANCELLED 16:00=HELD");
 
     let hers = Row {
         to: NUMBERS[1],
@@ -121,7 +134,30 @@ fn times(application: &mut Application) {
         return application.has("repeated", "Soon=PENDING");
     }
 
-    application.fetch("staff");
+    correct(application, "chosen");
+    application.run(&format!("cancel {}", application.id("chosen", "15:30")));
+    application.say("chosen", &row("15:30"));
+    application.has("chosen", "14:00=PENDING 15:30=CANCELLED");
+    application.say(
+        "chosen",
+        &Row {
+            hours: 30,
+            ..row("15:30")
+        },
+    );
+    application.has("chosen", "14:00=HELD 15:30=CANCELLED");
+
+    correct(application, "replaced");
+    application.say(
+        "replaced",
+        &Row {
+            hours: 30,
+            ..row("15:30")
+        },
+    );
+    let said = application.run("release --replace replaced --dry-run");
+    assert!(said.contains("named another send time"), "{said}");
+
     application.run("reschedule staff --at 20h");
     application.say("staff", &at(5));
     application
@@ -225,6 +261,27 @@ fn the_same_holds_in_postgresql() {
 }
 
 #[test]
+#[ignore = "needs PostgreSQL"]
+fn the_versions_of_a_key_stay_together_through_a_clean_stop_in_postgresql() {
+    let mut application = Application::new(Postgres);
+    correct(&mut application, "a");
+    application.say("a", &row("14:00"));
+    correct(&mut application, "cancelled");
+    application.run("release --replace cancelled --yes");
+    application.stop();
+    correct(&mut application, "moved");
+    application.reschedule("moved", 12);
+    application.start();
+    application.settle();
+
+    application.attempt("cancel cancelled");
+    application.has("cancelled", "14:00=CANCELLED 15:30=CANCELLED");
+    application.run("release --all --replace --yes");
+    application.has("a", "14:00=PENDING 15:30=CANCELLED");
+    assert_eq!(application.going("moved"), ["1|15:30|12"]);
+}
+
+#[test]
 fn a_table_that_is_read_again_holds_nothing() {
     let mut application = Application::new(Table);
     correct(&mut application, "returned");
@@ -290,7 +347,11 @@ fn only_a_cancelled_correction_lets_a_bulk_release_send_its_original() {
     let cancelled = application.id("cancelled", "15:30");
     application.run(&format!("release {cancelled} --yes"));
     application.run(&format!("cancel {cancelled}"));
+    let expired = application.id("expired", "15:30");
+    application.run("pause");
+    application.run(&format!("release {expired} --yes"));
     application.world.skip(Duration::from_secs(3 * 3_600));
+    application.run("resume");
     application
         .world
         .hurry("it expires", || application.world.count("EXPIRED") == 1);

@@ -38,6 +38,8 @@ fn each_request_gets_a_true_answer_in_commit_order() {
     shop.world.skip(3 * HOUR);
     shop.wait_for("a#2", "SENT");
     assert_eq!(shop.sent(), 2);
+    assert_eq!(shop.world.count("HELD"), 1);
+    shop.world.exits(0, &["release", "later"]);
     shop.world.skip(3 * HOUR);
     shop.wait_for("later", "SENT");
 }

@@ -99,7 +99,7 @@ fn every_form_asks_again_after_a_new_version() {
     }
 
     let again = confirm(&browser, &format!("{}&lang=ko", paths[0]), &questions[0]).body;
-    assert_has(&again, &["처리하지 않았습니다", "더 나중에 고친 메시지"]);
+    assert_has(&again, &["처리하지 않았습니다", "더 최근에 접수된 버전"]);
     for _ in 0..2 {
         assert_eq!(confirm(&browser, &paths[0], &again).status, 303);
     }

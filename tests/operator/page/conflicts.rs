@@ -323,7 +323,7 @@ fn a_third_version_is_compared_with_the_one_that_will_go() {
         let names_newer = |id| {
             browser
                 .get(&format!("{path}?id={id}"))
-                .contains("A newer correction")
+                .contains("A newer version")
         };
         assert_eq!([&second, &third].map(names_newer), [true, false]);
     }
@@ -422,6 +422,22 @@ fn the_version_that_the_application_has_gone_back_to_is_the_one_to_send() {
 }
 
 #[test]
+fn dropping_a_return_names_the_correction_that_then_goes() {
+    let page = Page::with(|_| {});
+    let [_, correction] = correct(&page, "VISIT:7");
+    page.world.exits(0, &["release", "--replace", "VISIT:7"]);
+    schedule(&page, "VISIT:7", "At 14:00");
+
+    let newest = "SELECT message_id FROM inbox ORDER BY id DESC LIMIT 1";
+    let path = format!("/cancel?id={}", page.world.rows("inbox", newest));
+    let question = page.log_in(&[]).get(&path);
+    assert!(
+        question.contains("The earlier correction will then go") && question.contains(&correction),
+        "{question}"
+    );
+}
+
+#[test]
 fn a_held_pair_is_one_decision_and_its_original_tells_what_has_happened_to_it() {
     let page = Page::with(|_| {});
     let [original, _] = correct(&page, "VISIT:7");
@@ -469,6 +485,9 @@ fn send_all_does_not_warn_of_a_cancelled_original_and_leaves_a_changed_row_to_it
     wait("all are held", || page.world.count("HELD") == 5);
 
     let browser = page.log_in(&[]);
+    let story = text(&browser.get(&format!("/message?id={}", moved[0])));
+    assert!(story.contains("asked for another send time"), "{story}");
+
     let question = text(&browser.get("/release?show=HELD"));
     assert!(
         question.contains("Send 1 message?") && question.contains("4 will stay on hold"),

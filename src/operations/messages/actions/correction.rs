@@ -120,6 +120,8 @@ pub enum Caution {
     OriginalOnHold,
     /// It was named, and a version that it cancels is newer.
     CancelsNewer,
+    /// Its application has since named another send time.
+    OtherTime,
 }
 
 impl Caution {
@@ -146,6 +148,10 @@ impl Caution {
 
         if latest::is_taken_back(inbox, record)? {
             found.push(Self::NoLongerPrinted);
+        }
+
+        if latest::disputed_time(inbox, record)?.is_some() {
+            found.push(Self::OtherTime);
         }
 
         let any_hold = OperatorHold::default();
@@ -184,8 +190,13 @@ impl Caution {
             ),
             Self::NoLongerPrinted => remark!(
                 "NO_LONGER_PRINTED",
-                "the application has taken this correction back, and now has another version",
+                "the application has taken this correction back",
                 "프로그램에 지금 저장된 내용은 이 메시지와 다릅니다. 고친 내용을 되돌렸을 수 있습니다"
+            ),
+            Self::OtherTime => remark!(
+                "OTHER_TIME",
+                "the application has since named another send time, but the correction goes at its own unless you reschedule it",
+                "프로그램에서 다른 발송 시각을 요청했지만, 시각을 바꾸지 않으면 원래 시각에 발송됩니다"
             ),
             Self::CancelsNewer => remark!(
                 "CANCELS_NEWER",

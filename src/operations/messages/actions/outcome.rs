@@ -250,7 +250,7 @@ impl Changed {
         for (hold, count) in &self.kept {
             let code = hold.code().as_str();
             self.text += &format!(
-                " {} the hold {code}, because {}. To release those too, run `onceward release --held-for {code}`.",
+                " {} the hold {code}, because {}. To release those too, run `onceward release --held-for {code}` with the same filters.",
                 words::count(*count, "message keeps", "messages keep"),
                 hold.risk().text
             );

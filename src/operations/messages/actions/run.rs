@@ -169,6 +169,9 @@ impl<'a> Run<'a> {
         let verb = if self.change.dry_run { "would" } else { "will" };
         let originals = match &freed[..] {
             [] => return Ok(()),
+            [one] if one.record.is_conflict() => {
+                format!("The earlier correction, {},", one.record.message.message_id)
+            }
             [one] => format!("The original, {},", one.record.message.message_id),
             many => format!("{} originals", many.len()),
         };

@@ -10,12 +10,13 @@
 //! | May have gone | The row is unused input if the customer gets another version too. |
 //! | Is wiped, or its key was cancelled | It is the latest again, and nothing can send it. |
 //!
-//! A repeat for another time also holds its own version, if that is scheduled.
+//! A repeat for another time also holds the scheduled versions that have the former one.
 //!
 //! # Invariant
 //!
 //! **A content never has two versions that wait or may have gone.** So producers that alternate add no
-//! version until a person has decided.
+//! version until a person has decided. A return that a person has overruled stays the latest row, so that
+//! they then stop adding any.
 
 use rusqlite::{Connection, Result};
 
@@ -69,7 +70,7 @@ impl Turn<'_> {
             return Ok(Repeat::Unknown);
         }
         if !tells_apart(&content, &content_of(self, &latest)?) {
-            self.compare_times(&latest, message, row)?;
+            self.compare_times(key, &latest, message, row)?;
             return Ok(Repeat::Of(latest.message.message_id));
         }
 
@@ -87,17 +88,24 @@ impl Turn<'_> {
         };
 
         let can_go = message.expires_at_ms.is_none_or(|ms| ms > self.now_ms);
-        if can_go && is_free_to_send(self, &same)? && !is_key_cancelled(self, &members)? {
-            let id = return_id(&version.message.message_id);
-            return Ok(Repeat::NeedsVersion(id));
+        let id = version.message.message_id.as_str();
+        self.establish(Fact::Returned, id, "")?;
+        if can_go && is_free_to_send(self, &same)? && !is_key_cancelled(self, version, &members)? {
+            return Ok(Repeat::NeedsVersion(return_id(&version.message.message_id)));
         }
 
-        self.make_latest(version, &members)?;
+        self.retract(Fact::TakenBack, id)?;
+        let overruled = is_overruled_return(self, &latest, &members)?.then_some(latest.id);
+        for later in members.iter().filter(|one| one.id > version.id) {
+            if later.is_conflict() && overruled != Some(later.id) {
+                self.establish(Fact::TakenBack, later.message.message_id.as_str(), "")?;
+            }
+        }
         if latest.status.needs_a_person() {
             self.note_correction(&latest)?;
         }
         self.hold_for(version)?;
-        self.compare_times(version, message, row)?;
+        self.compare_times(key, version, message, row)?;
         let stated = Statement::about(self, version)?;
         self.note_statement(version, message.created_at_ms, stated.not_before_ms)?;
 
@@ -109,23 +117,16 @@ impl Turn<'_> {
         Ok(Repeat::Of(version.message.message_id.clone()))
     }
 
-    fn make_latest(&self, version: &Record, members: &[Record]) -> Result<()> {
-        let id = version.message.message_id.as_str();
-        self.retract(Fact::TakenBack, id)?;
-        self.establish(Fact::Returned, id, "")?;
-
-        let later = members.iter().skip_while(|one| one.id != version.id);
-        for other in later.skip(1).filter(|one| one.is_conflict()) {
-            self.establish(Fact::TakenBack, other.message.message_id.as_str(), "")?;
-        }
-        Ok(())
-    }
-
-    /// Holds a scheduled version if a row repeats it with a time that is news.
-    fn compare_times(&self, version: &Record, repeat: &Message, row: LaterRow) -> Result<()> {
-        let own = &version.message;
-        let is_scheduled = own.not_before_ms > own.created_at_ms;
-        if row.proves_no_time || !is_scheduled || !version.status.is_waiting() {
+    /// Holds the scheduled versions of `key` if a row repeats `version` with a time that is news.
+    fn compare_times(
+        &self,
+        key: &str,
+        version: &Record,
+        repeat: &Message,
+        row: LaterRow,
+    ) -> Result<()> {
+        let is_scheduled = |one: &Message| one.not_before_ms > one.created_at_ms;
+        if row.proves_no_time || !(is_scheduled(&version.message) || is_scheduled(repeat)) {
             return Ok(());
         }
 
@@ -135,9 +136,14 @@ impl Turn<'_> {
             return Ok(());
         }
 
-        if !has_time(own.not_before_ms) {
-            let why = "a later row repeats it with another send time. If that is right, reschedule it first";
-            self.hold(&[version.id], &ReasonCode::RowChanged.with(why))?;
+        let released = event_group::released_members(self, &version.source, key)?;
+        let others = released.iter().filter(|one| one.id != version.id);
+        for one in others.chain([version]) {
+            let own = &one.message;
+            if one.status.is_waiting() && is_scheduled(own) && !has_time(own.not_before_ms) {
+                let why = "a later row repeats it with another send time. If that is right, reschedule it first";
+                self.hold(&[one.id], &ReasonCode::RowChanged.with(why))?;
+            }
         }
         self.note_statement(version, repeat.created_at_ms, repeat.not_before_ms)
     }
@@ -169,10 +175,25 @@ fn is_free_to_send(inbox: &Connection, same: &[&Record]) -> Result<bool> {
     Ok(true)
 }
 
-/// Whether a cancellation has reached every message of a key that it could. A replacement is none.
-fn is_key_cancelled(inbox: &Connection, members: &[Record]) -> Result<bool> {
+/// Whether `latest` is a second version of its content, and was cancelled while the application stood by it.
+fn is_overruled_return(inbox: &Connection, latest: &Record, members: &[Record]) -> Result<bool> {
+    let content = content_of(inbox, latest)?;
+    for earlier in members.iter().filter(|one| one.id < latest.id) {
+        if !tells_apart(&content, &content_of(inbox, earlier)?) {
+            return Ok(latest.status == Status::Cancelled);
+        }
+    }
+    Ok(false)
+}
+
+/// Whether a cancellation has reached every message of a key that it could. A replacement is none, and a
+/// correction that came after the cancellation of `version` does not undo it.
+fn is_key_cancelled(inbox: &Connection, version: &Record, members: &[Record]) -> Result<bool> {
+    let is_cancelled = version.status == Status::Cancelled && !is_replaced(inbox, version)?;
+    let came_later = |one: &Record| is_cancelled && one.taken_at_ms > version.updated_at_ms;
+
     let mut has_cancellation = false;
-    for member in members {
+    for member in members.iter().filter(|one| !came_later(one)) {
         if member.status == Status::Cancelled || was_cancelled(inbox, member.id)? {
             has_cancellation |= !is_replaced(inbox, member)?;
         } else if !matches!(member.status, Status::Expired | Status::Skipped) {

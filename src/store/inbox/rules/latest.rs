@@ -51,6 +51,20 @@ pub(crate) fn is_taken_back(inbox: &Connection, version: &Record) -> Result<bool
     Fact::TakenBack.is_true_of(inbox, version.message.message_id.as_str())
 }
 
+/// The send time that the application has last named for a message's key, if the message is on hold because
+/// it has another.
+pub(crate) fn disputed_time(inbox: &Connection, record: &Record) -> Result<Option<i64>> {
+    if !record.holds().has(ReasonCode::RowChanged) {
+        return Ok(None);
+    }
+    let lineage = Lineage::of(inbox, record)?;
+    let Some(latest) = newest_standing(inbox, &record.source, lineage.event_key())? else {
+        return Ok(None);
+    };
+    let named_ms = Statement::about(inbox, &latest)?.not_before_ms;
+    Ok(Some(named_ms).filter(|&ms| !is_same_time(ms, record.message.not_before_ms)))
+}
+
 /// The fingerprint of a version, even if it is wiped.
 pub(crate) fn content_of(inbox: &Connection, version: &Record) -> Result<String> {
     let known = known_key(inbox, &version.source, &version.message.dedup_key)?;

@@ -231,7 +231,7 @@ impl fmt::Display for Skip {
             }
             Self::NumberCorrected => "a correction with its key had another number",
             Self::FirstRunCancelled => "its original was cancelled with its job's first run",
-            Self::TakenBack => "its application now has another version of this key",
+            Self::TakenBack => "its application has taken this version back",
             Self::MatchedCancellation => "it has matched a bulk cancellation",
             Self::ListOnHold => "its list is on hold",
             Self::InvalidNumber => "the vendor says that its number is invalid",

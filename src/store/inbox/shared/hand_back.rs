@@ -23,6 +23,7 @@ use crate::store::inbox::queue::drift;
 use crate::store::inbox::record::behind::Behind::Requests;
 use crate::store::inbox::record::relation::{Relation, Role};
 use crate::store::inbox::rules::objection::{Grounds, Objection, objection};
+use crate::store::inbox::rules::versions::{OtherVersions, may_have_others};
 use crate::store::inbox::{Record, Turn, could_be_sent, needs_adopt, records};
 
 /// A condition on `inbox` that leaves tombstones out.
@@ -83,13 +84,18 @@ impl Turn<'_> {
 
     /// Whether the outbox row can tell the next agent enough about earlier requests. A row can say
     /// that a held message may have been sent. It cannot say that an outcome was once unknown, a
-    /// fact that must prevent failover and resend.
+    /// fact that must prevent failover and resend, or what has been decided about the versions of its key.
     fn outbox_can_carry_history(&self, id: i64) -> rusqlite::Result<bool> {
+        let Some(record) = records(self, &[id])?.pop() else {
+            return Ok(false);
+        };
+        if may_have_others(self, &record)? && !OtherVersions::of(self, &record)?.all.is_empty() {
+            return Ok(false);
+        }
+
         Ok(match objection(self, id, Grounds::NeverRequested)? {
             None => true,
-            Some(Objection::IncompleteHistory) => records(self, &[id])?
-                .iter()
-                .any(|record| record.holds().has(ReasonCode::MayBeSent)),
+            Some(Objection::IncompleteHistory) => record.holds().has(ReasonCode::MayBeSent),
             Some(_) => false,
         })
     }

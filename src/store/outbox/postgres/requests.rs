@@ -191,7 +191,8 @@ impl Server {
                 return Ok(None);
             }
 
-            client.batch_execute(BEGIN).await?;
+            // The setting keeps the trigger from taking this for the application's latest word.
+            client.batch_execute(&format!("{BEGIN}; SET LOCAL onceward.by_person = on")).await?;
             let insert = "INSERT INTO onceward.outbox_request (dedup_key, action, not_before_ms) VALUES ($1, 'reschedule', $2) RETURNING id";
             let row = client.query_typed_one(insert, &[(&key, Type::TEXT), (&not_before_ms, Type::INT8)]).await?;
             client.batch_execute("COMMIT").await?;

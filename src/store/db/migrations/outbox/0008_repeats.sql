@@ -50,6 +50,8 @@ BEGIN
   END;
 END;
 INSERT OR IGNORE INTO outbox_meta (key, value)
-SELECT 'repeated:' || dedup_key, 1 FROM outbox WHERE reason GLOB '*_CORRECTED:*' OR reason GLOB 'CANCEL: replaced by *';
+SELECT 'repeated:' || dedup_key, 1 FROM outbox WHERE reason GLOB '*_CORRECTED:*' OR reason GLOB 'CANCEL: replaced by *'
+UNION ALL
+SELECT 'repeated:' || json_extract(value, '$.dedup_key'), 1 FROM outbox_meta WHERE key GLOB 'correction:*' AND json_valid(value);
 -- A mirror now passes a repeat for another time on as a row.
 UPDATE OR REPLACE outbox_meta SET key = 'disputed:' || substr(key, 9) WHERE key GLOB 'retimed:*';

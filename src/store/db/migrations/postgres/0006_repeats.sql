@@ -34,11 +34,14 @@ BEGIN
   NEW.class := coalesce(NEW.class, 'TRANSACTIONAL');
   NEW.destination := coalesce(NEW.destination, '');
   NEW.priority := coalesce(NEW.priority, 5);
-  IF NEW.claimed_by IS NOT NULL THEN RETURN NEW; END IF; -- an agent is restoring a row that the database lost
+  IF NEW.claimed_by IS NOT NULL THEN -- an agent is restoring a row that the database lost
+    UPDATE onceward.outbox_key SET latest = 'unknown' WHERE dedup_key = substring(NEW.dedup_key FROM '^(.*)#0:[0-9a-f]{32}$');
+    RETURN NEW;
+  END IF;
   IF wrong IS NOT NULL THEN RAISE EXCEPTION 'onceward: %', wrong USING ERRCODE = 'check_violation'; END IF;
   FOR try IN 1..6 LOOP
     -- Blocks until any concurrent transaction that inserts the same key has ended.
-    INSERT INTO onceward.outbox_key (dedup_key) VALUES (NEW.dedup_key) ON CONFLICT DO NOTHING;
+    INSERT INTO onceward.outbox_key (dedup_key, latest_ms) VALUES (NEW.dedup_key, coalesce(NEW.not_before_ms, 0)) ON CONFLICT DO NOTHING;
     IF FOUND THEN
       IF NEW.dedup_key <> first_key THEN
         UPDATE onceward.outbox_key SET latest = new_content, latest_ms = coalesce(NEW.not_before_ms, 0) WHERE dedup_key = first_key;
@@ -50,11 +53,17 @@ BEGIN
                       (SELECT k.content FROM onceward.outbox_key k WHERE k.dedup_key = NEW.dedup_key));
     IF known = new_content THEN
       PERFORM FROM onceward.outbox_key AS k LEFT JOIN onceward.outbox AS o USING (dedup_key)
-       WHERE k.dedup_key = first_key AND coalesce(k.latest, known) = known
+       WHERE k.dedup_key = first_key AND coalesce(k.latest = known, NEW.dedup_key = first_key)
          AND (coalesce(k.latest_ms, o.not_before_ms, 0)::numeric - coalesce(NEW.not_before_ms, 0) BETWEEN -3600000 AND 3600000 OR NOT EXISTS (
                SELECT FROM onceward.outbox AS version WHERE version.status IN ('PENDING', 'PUBLISHING', 'PUBLISHED') AND (
                  version.dedup_key = first_key OR version.dedup_key > first_key || '#0:' AND version.dedup_key < first_key || '#0;')));
       IF FOUND THEN RETURN NULL; END IF;
+      -- Only the agent that has the earlier row can judge its repeat. It gets the repeat at once, unless that would pass another version.
+      SELECT a.id INTO NEW.claimed_by FROM onceward.outbox AS o JOIN onceward.agent AS a ON a.id = o.claimed_by
+       WHERE o.dedup_key = NEW.dedup_key AND a.seen_at IS NOT NULL AND NOT EXISTS (
+               SELECT FROM onceward.outbox AS version WHERE version.status = 'PENDING' AND (
+                 version.dedup_key = first_key OR version.dedup_key > first_key || '#0:' AND version.dedup_key < first_key || '#0;'));
+      IF FOUND THEN NEW.status := 'PUBLISHING'; NEW.claimed_at_ms := onceward.now_ms(); END IF;
       NEW.reason := 'OTHER_CONTENT: it repeats an earlier row with its dedup_key';
       NEW.dedup_key := first_key || '#0:' || md5(gen_random_uuid()::text);
       NEW.message_id := 'ow-' || lpad(to_hex(onceward.now_ms()), 11, '0') || left(md5(gen_random_uuid()::text), 16);
@@ -83,14 +92,14 @@ BEGIN
   END IF;
   -- Blocks until any concurrent transaction with a request for this key has ended.
   PERFORM FROM onceward.outbox_key WHERE dedup_key = NEW.dedup_key FOR NO KEY UPDATE;
-  IF NEW.action = 'reschedule' THEN
-    UPDATE onceward.outbox_key SET latest_ms = NEW.not_before_ms WHERE dedup_key = NEW.dedup_key;
-  ELSE
-    -- Each conflict of the key is a row of its own, and may belong to another agent.
-    INSERT INTO onceward.outbox_request (dedup_key, action)
-    SELECT dedup_key, 'cancel' FROM onceward.outbox
+  IF current_setting('onceward.by_person', true) IS DISTINCT FROM 'on' THEN
+    UPDATE onceward.outbox_key SET latest_ms = NEW.not_before_ms WHERE dedup_key = NEW.dedup_key AND NEW.action = 'reschedule';
+    -- Each conflict of the key is a row of its own, and may belong to another agent. The agent that has one moves it with its original.
+    INSERT INTO onceward.outbox_request (dedup_key, action, not_before_ms)
+    SELECT dedup_key, NEW.action, NEW.not_before_ms FROM onceward.outbox
      WHERE dedup_key > NEW.dedup_key || '#0:' AND dedup_key < NEW.dedup_key || '#0;'
-       AND substr(dedup_key, length(NEW.dedup_key) + 4) ~ '^[0-9a-f]{32}$' AND status IN ('PENDING', 'PUBLISHING', 'PUBLISHED');
+       AND substr(dedup_key, length(NEW.dedup_key) + 4) ~ '^[0-9a-f]{32}$'
+       AND (status IN ('PENDING', 'PUBLISHING') OR status = 'PUBLISHED' AND NEW.action = 'cancel');
   END IF;
   NEW.id := nextval('onceward.outbox_request_id_seq');
   NEW.request_id := gen_random_uuid();

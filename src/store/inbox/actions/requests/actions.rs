@@ -202,7 +202,8 @@ impl Turn<'_> {
             match decision {
                 Decision::Applied => self.note_statement(record, self.now_ms, not_before_ms)?,
                 Decision::Refused(_) => {
-                    self.hold(&[record.id], &ReasonCode::RowChanged.with(why))?
+                    self.hold(&[record.id], &ReasonCode::RowChanged.with(why))?;
+                    self.note_statement(record, self.now_ms, not_before_ms)?;
                 }
                 Decision::TooLate(_) | Decision::UnknownKey(_) => {}
             }
