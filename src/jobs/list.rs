@@ -111,6 +111,12 @@ impl SendJob {
             .key()
             .strip_prefix(list_keys::PREFIX)
             .map(Into::into);
+        // After the first run, an overdue reminder is that of a booking at short notice.
+        if run.job.last_success_ms().is_some() {
+            report
+                .warnings
+                .retain(|one| one.code != remark_code::SENT_AT_ONCE);
+        }
         run.findings = findings(run.operator, &self.options, file, &report)?;
         run.findings
             .warnings

@@ -35,7 +35,7 @@ pub(crate) fn explain(code: &str) -> String {
         "MAY_BE_SENT" => {
             "some rows are on hold, because the server that had this list before may have sent them"
         }
-        "SENT_AT_ONCE" => "some reminders were overdue and were sent immediately",
+        super::remark_code::SENT_AT_ONCE => "some reminders were overdue and were sent immediately",
         "QUIET_HOURS" => "some reminders were overdue and will be sent when quiet hours end",
         super::remark_code::MONTH_FIRST => {
             "dates such as 3/4/2027 are read month first, because the region is US"

@@ -51,6 +51,8 @@ pub(crate) const LOSES_CONDITION: &str = "LOSES_CONDITION";
 pub(crate) const CONTRADICTED: &str = "CONTRADICTED";
 /// Dates are read month first, only because the region is US.
 pub(crate) const MONTH_FIRST: &str = "MONTH_FIRST";
+/// Overdue reminders go immediately.
+pub(crate) const SENT_AT_ONCE: &str = "SENT_AT_ONCE";
 /// A column of zones has another zone than the agent's.
 pub(crate) const OTHER_ZONE: &str = "OTHER_ZONE";
 /// A date has no time, and the list has no time of day either.

@@ -30,6 +30,7 @@ pub(crate) const ROWS: &str = "some rows";
 pub(crate) const LEFT_TO_OTHER_LIST: &str = "were left out because another list has their text for the same number and day, so to send both, use one list with a key column, or other words";
 pub(crate) const UNCOVERED: &str =
     "were left to another list that has since cancelled their messages, so upload this list again";
+pub(crate) const REWORDED: &str = "were left to another list that has since reworded their messages, so upload this list again, and those customers will get both texts";
 pub(crate) const NEEDS_UPDATE: &str =
     "were cancelled by an earlier update, and return only with another update";
 

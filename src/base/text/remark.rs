@@ -15,7 +15,7 @@ pub(crate) struct Remark {
     pub(crate) remedy: Option<Remedy>,
 }
 
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) enum Remedy {
     IgnoreColumn,
     KeyColumn,
@@ -23,6 +23,14 @@ pub(crate) enum Remedy {
     Notice,
     /// Upload the file under this list's name.
     OtherList(String),
+    /// Say which of a column's values mean that the customer has agreed to advertising.
+    Values {
+        column: String,
+        values: Vec<String>,
+        may_ignore: bool,
+    },
+    /// Say whether the day or the month comes first.
+    DateOrder,
 }
 
 impl Remark {

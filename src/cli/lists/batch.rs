@@ -86,7 +86,7 @@ pub(in crate::cli) fn batch(context: &Context, args: BatchArgs) -> Result<(), Re
 
     if progress.is_uncovered {
         outln!(
-            "\nSome rows were left to another list, which has cancelled their messages. To send them, upload this list again."
+            "\nSome rows were left to another list, which has cancelled or reworded their messages. To send them, upload this list again."
         );
     }
     if let Some(note) = &progress.hold {

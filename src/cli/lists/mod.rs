@@ -2,6 +2,7 @@
 
 mod batch;
 mod preview;
+mod questions;
 mod send;
 
 pub(super) use self::batch::{BatchArgs, batch};

@@ -7,6 +7,7 @@ use std::path::Path;
 use jiff::tz::TimeZone;
 
 use super::preview::{print_changes, print_preview, print_rows, print_warnings};
+use super::questions;
 use crate::base::text::limits;
 use crate::cli::input::{self, Input, unreadable};
 use crate::cli::job::{self, Job, JobArgs, Prints};
@@ -187,7 +188,7 @@ fn upload(
     Ok(())
 }
 
-/// Gets the preview. If that depends on whether the text is a notice, a person at a terminal is asked.
+/// Gets the preview. A person at a terminal is asked whatever that depends on.
 fn preview(
     context: &Context,
     list: &mut PreviewList,
@@ -197,24 +198,17 @@ fn preview(
         return context.ask(&*list);
     }
 
-    let why = match context.ask(&PreviewOrAsk(list.clone()))? {
-        Previewed::Report(report) => return Ok(*report),
-        Previewed::NeedsClass(why) => why,
-    };
-    outln!("{why}.\nIs this text a notice or advertising? [notice/advertising]");
-    match input::reads_word()?.trim_start_matches('-') {
-        // "n" may be meant as no.
-        "notice" => list.options.notice = true,
-        "advertising" => list.options.advertising = true,
-        _ => return Err(Refusal::new(Kind::No, "nothing was queued")),
+    loop {
+        let flags = match context.ask(&PreviewOrAsk(list.clone()))? {
+            Previewed::Report(report) => return Ok(*report),
+            Previewed::NeedsClass(why) => questions::class(&why, &mut list.options)?,
+            Previewed::NeedsDateOrder => questions::date_order(&mut list.options)?,
+            Previewed::NeedsValues(remedy, why) => {
+                questions::values(remedy, why, &mut list.options)?
+            }
+        };
+        outln!("Going on with {flags}. Add it if you repeat this command.\n");
     }
-    let flag = if list.options.notice {
-        "--notice"
-    } else {
-        "--advertising"
-    };
-    outln!("Going on with {flag}. Add it if you repeat this command.\n");
-    context.ask(&*list)
 }
 
 /// Shows the preview, and returns its confirmation if the list is to be queued.

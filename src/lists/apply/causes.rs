@@ -50,7 +50,7 @@ pub(crate) fn causes(plan: &Plan<'_>, update: &Update) -> Causes {
 
     if !missing.is_empty() {
         find_similar_rows(plan, update, &missing, &mut causes);
-        find_new_numbers(plan, update, &missing, &mut causes);
+        find_new_numbers(plan, &mut causes);
         find_skipped_rows(plan, &missing, &mut causes);
     }
     causes
@@ -90,28 +90,12 @@ fn find_similar_rows(
     }
 }
 
-/// Finds the missing appointments whose name and time are in a new row with another number.
-fn find_new_numbers(
-    plan: &Plan<'_>,
-    update: &Update,
-    missing: &BTreeMap<Booking, RowKey>,
-    causes: &mut Causes,
-) {
-    let mut by_person = BTreeMap::new();
-    for (booking, key) in missing {
-        if let Booking::Appointment(_, Some(at), Some(name)) = booking {
-            by_person.insert((*at, *name), *key);
-        }
-    }
-
-    for row in plan.additions.iter().chain(&update.returning) {
-        if let Some(appointment) = row.appointment
-            && let Some(name) = plan.composer.person(&plan.row(row.row)).name
-            && let Some(key) = by_person.get(&(appointment.at, name))
-            && key.number() != row.key.number()
-        {
-            causes.insert(*key, Removal::OtherNumber);
-        }
+/// Finds the missing appointments that are in a new row with another number.
+fn find_new_numbers(plan: &Plan<'_>, causes: &mut Causes) {
+    for key in plan.renumbered(|known| known.appointment.is_some()) {
+        causes
+            .entry(key)
+            .and_modify(|cause| *cause = Removal::OtherNumber);
     }
 }
 
@@ -137,7 +121,7 @@ fn find_skipped_rows(plan: &Plan<'_>, missing: &BTreeMap<Booking, RowKey>, cause
         };
 
         let booking = if composer.has_appointments() {
-            let at = composer.appointment(&row).map(|(_, own)| own.at);
+            let at = composer.appointment_time(&row);
             Booking::Appointment(key.number(), at, composer.person(&row).name)
         } else {
             Booking::Plain(key)

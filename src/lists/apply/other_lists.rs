@@ -96,9 +96,9 @@ pub(super) fn report_unseen(
     if plan.update.is_some() {
         operator.accept_unused(removed_key.clone())?;
     }
-    let uncovered = plan.claims.uncovered.iter().cloned();
-    write_each(operator, uncovered, |turn, (list, until_ms)| {
-        turn.note_uncovered(list, *until_ms)
+    let uncovered = plan.claims.uncovered.clone().into_iter();
+    write_each(operator, uncovered, |turn, ((list, cause), until_ms)| {
+        turn.note_uncovered(list, *cause, *until_ms)
     })?;
     if !plan.options.is_unattended && !plan.options.is_job {
         return Ok(());

@@ -30,6 +30,7 @@ use crate::operations::sources::store::OwnOutbox;
 use crate::operations::{Operator, Refusal};
 use crate::store::inbox::identity::missing::MissingPeriod;
 use crate::store::inbox::lists::sheet_rows::{SheetRow, number_of};
+use crate::store::inbox::lists::ties::Tie;
 use crate::store::inbox::lists::update::RowHold;
 use crate::store::inbox::record::removal::Removal;
 use crate::store::inbox::{By, Did, Turn};
@@ -62,6 +63,8 @@ struct Change {
     has_moved: bool,
     returns: bool,
     is_to_hold: bool,
+    /// They tell the lists that rely on the old text that it is replaced.
+    ties: Vec<Tie>,
 }
 
 /// A number and an appointment.
@@ -114,6 +117,7 @@ impl Change {
         }
 
         turn.store_sheet_row(key, &self.row, self.identity, self.message.not_before_ms)?;
+        self.ties.iter().try_for_each(|tie| turn.store_tie(tie))?;
         if self.is_to_hold {
             turn.hold_again(key)?;
         }
@@ -285,6 +289,12 @@ fn change(plan: &Plan<'_>, row: &Checked) -> Step {
         has_moved: row.has_moved,
         returns: known.may_return,
         is_to_hold: plan.pairing.to_hold.contains(&row.row),
+        ties: plan
+            .claims
+            .reworded
+            .get(&row.key)
+            .cloned()
+            .unwrap_or_default(),
     }))
 }
 

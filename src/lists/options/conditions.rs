@@ -63,10 +63,7 @@ impl ListOptions {
             }
 
             let column = mailing.column(name).ok();
-            let is_used = |column| {
-                self.has_picked_values || mailing.filter.columns().any(|used| used == column)
-            };
-            if column.is_some_and(is_used) {
+            if column.is_some_and(|column| self.has_picked_values || mailing.filter.tests(column)) {
                 continue;
             }
 
@@ -87,7 +84,7 @@ impl ListOptions {
                     ". To send to every row instead, ignore that column",
                     ". 모든 행에 보내려면 ‘무시할 열’에 그 제목을 적어 주세요",
                 ),
-                Some(column) if mailing.plainly_has_consent(column) => return Err(remark),
+                Some(column) if mailing.meaning(column, false).binds() => return Err(remark),
                 _ => (
                     ". If everybody in this file is to get the advertisement, and has agreed to it, ignore that column",
                     ". 파일의 고객 모두가 광고 수신에 동의했고 모두에게 보내려면 ‘무시할 열’에 그 제목을 적어 주세요",

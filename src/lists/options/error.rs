@@ -56,7 +56,16 @@ pub(crate) fn rows_need_class() -> String {
 /// A remark's text, followed by the command-line options that resolve it.
 pub(crate) fn explain(remark: &Remark) -> String {
     // A remark does not offer to ignore a column that plainly refuses an advertisement.
-    let offers_to_ignore = remark.remedy == Some(Remedy::IgnoreColumn);
+    let offers_to_ignore = matches!(
+        remark.remedy,
+        Some(
+            Remedy::IgnoreColumn
+                | Remedy::Values {
+                    may_ignore: true,
+                    ..
+                }
+        )
+    );
     let options = match remark.code.as_str() {
         remark_code::CONSENT_COLUMN | remark_code::LOSES_CONDITION if offers_to_ignore => {
             " (--where 'COLUMN=VALUE' or --ignore-column COLUMN)"
@@ -65,6 +74,7 @@ pub(crate) fn explain(remark: &Remark) -> String {
         "SEVERAL_PHONE_COLUMNS" | "UNCERTAIN_PHONE_COLUMN" => " with --column",
         "NOT_IN_FILE" | "OTHER_TIME" => ". To update the list to match the file, add --update",
         "COLLISION" if remark.remedy == Some(Remedy::KeyColumn) => " (--key-column COLUMN)",
+        _ if remark.remedy == Some(Remedy::DateOrder) => " (--date-order day-first or month-first)",
         remark_code::REFUSES => {
             let ways = match remark.remedy {
                 Some(Remedy::IgnoreColumn) => " or --ignore-column COLUMN",

@@ -15,12 +15,12 @@ use serde::{Deserialize, Serialize};
 
 use self::key::BatchName;
 use self::schedule::{NO_DEADLINE, SENDING_DAY};
-use crate::base::text::time;
+use crate::base::text::time::{self, DateOrder};
 use crate::model::mark;
 use crate::spreadsheet::list::mailing::{Choices, Mailing};
 use crate::spreadsheet::table::exact::Format;
 use crate::store::inbox::record::list_keys::PREFIX;
-use crate::store::outbox::batches::{Definition, Written};
+use crate::store::outbox::batches::Definition;
 
 #[derive(Clone, Default, Serialize, Deserialize, clap::Args)]
 #[serde(default, deny_unknown_fields)]
@@ -45,6 +45,10 @@ pub(crate) struct ListOptions {
     /// columns
     #[arg(long = "at-column", value_name = "COLUMN")]
     pub(crate) at_columns: Vec<String>,
+    /// Whether 06/04/2027 in that column is 6 April or June 4 (default: that of the list)
+    #[arg(long, value_name = "ORDER")]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) date_order: Option<DateOrder>,
     /// Send this long before the appointment, such as 1d or 2h; a reminder expires at its
     /// appointment
     #[arg(long, value_name = "SPAN")]
@@ -149,24 +153,9 @@ impl ListOptions {
     /// for each row usually changes, so it is offered as an update.
     pub(super) fn of_batch(batch: Definition) -> Self {
         let key_columns = batch.key_columns();
-        let Written {
-            at_columns,
-            before,
-            expires,
-            text,
-            subject,
-            column,
-            sheet,
-            conditions,
-            ignored,
-            skip_invalid,
-            consent,
-            excluded_rows: _,
-            late_rows: _,
-            filtered: _,
-            has_varied: _,
-        } = batch.written;
-        let has_row_times = !at_columns.is_empty();
+        let written = batch.written;
+        let has_row_times = !written.at_columns.is_empty();
+        let is_keyword = |text: &String| [SENDING_DAY, NO_DEADLINE].contains(&text.as_str());
 
         Self {
             batch: batch.name,
@@ -174,19 +163,20 @@ impl ListOptions {
             at: if has_row_times { batch.at } else { None },
             update: has_row_times,
             key_columns,
-            expires: expires.filter(|text| [SENDING_DAY, NO_DEADLINE].contains(&text.as_str())),
+            expires: written.expires.filter(is_keyword),
             advertising: batch.is_advertising,
             destination: batch.destination,
-            text,
-            subject,
-            at_columns,
-            before,
-            conditions,
-            ignored,
-            column,
-            sheet,
-            skip_invalid,
-            consent,
+            text: written.text,
+            subject: written.subject,
+            at_columns: written.at_columns,
+            date_order: written.date_order,
+            before: written.before,
+            conditions: written.conditions,
+            ignored: written.ignored,
+            column: written.column,
+            sheet: written.sheet,
+            skip_invalid: written.skip_invalid,
+            consent: written.consent,
             ..Self::default()
         }
     }
@@ -220,6 +210,7 @@ impl ListOptions {
         let has_column = |name: &String| mailing.column(name).is_ok();
         options.ignored.retain(has_column);
         options.consent = options.consent.or_else(|| batch.written.consent.clone());
+        options.date_order = options.date_order.or(batch.written.date_order);
         if self.inherits_conditions(batch, mailing) {
             options.conditions = batch.own_conditions().to_vec();
         }

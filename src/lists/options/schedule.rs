@@ -77,18 +77,9 @@ pub(crate) fn has_hours(span: Span) -> bool {
 
 impl Common {
     pub(crate) fn require_upcoming(self, zone: &TimeZone) -> Result<(), Remark> {
-        let now_ms = clock::wall_ms();
-        if let Some(time_ms) = self.not_before_ms
-            && has_passed(time_ms, now_ms)
-        {
-            let time = format::date_and_time(time_ms, zone);
-            return Err(remark!(
-                "TIME_PASSED",
-                "the send time of this list, {time}, has passed. Give a date and time for the new rows, or leave it out to send them now",
-                "발송 시각({time})이 지났습니다. 날짜와 시각을 새로 적거나, 바로 보내려면 비워 주세요"
-            ));
-        }
+        require_upcoming(self.not_before_ms, zone)?;
 
+        let now_ms = clock::wall_ms();
         let Some(deadline_ms) = self
             .expires_at_ms
             .filter(|ms| *ms <= self.not_before_ms.unwrap_or(0).max(now_ms))
@@ -103,6 +94,19 @@ impl Common {
             "발송 기한({time})이 발송 시각보다 빨라 보낼 수 없습니다. 기한을 더 늦게 적어 주세요"
         ))
     }
+}
+
+pub(crate) fn require_upcoming(send_time_ms: Option<i64>, zone: &TimeZone) -> Result<(), Remark> {
+    let Some(time_ms) = send_time_ms.filter(|ms| has_passed(*ms, clock::wall_ms())) else {
+        return Ok(());
+    };
+
+    let time = format::date_and_time(time_ms, zone);
+    Err(remark!(
+        "TIME_PASSED",
+        "the send time, {time}, has passed. Give a new date and time, or leave it out to send now",
+        "발송 시각({time})이 지났습니다. 날짜와 시각을 새로 적거나, 바로 보내려면 비워 주세요"
+    ))
 }
 
 pub(crate) fn parse(text: &str, zone: &TimeZone) -> Result<i64, Remark> {

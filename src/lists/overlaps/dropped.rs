@@ -56,7 +56,7 @@ pub(super) fn dropped_appointments(
         return dropped;
     }
 
-    let first_day = LazyCell::new(|| plan.first_day());
+    let first_day = LazyCell::new(|| plan.days().min());
     let mut add = |key, at: DateTime, person, is_fresh, has_moved: bool| {
         if at.date() >= plan.calendar.day(plan.now_ms) {
             dropped.entry(at).or_default().push(Booking {
@@ -207,7 +207,7 @@ pub(super) fn standing_slots(plan: &Plan<'_>, other: &Other<'_>, slots: &Slots) 
     let valid_rows = BTreeSet::from_iter(slots.0.iter().map(|(.., row)| *row));
     let objections = &plan.objections;
     let mut standing = Slots::default();
-    for row in mailing.rows().chain(mailing.sheet().hidden_rows()) {
+    for row in mailing.all_rows() {
         let is_cancelled = objections.plainly_says_cancelled(row.number);
         if valid_rows.contains(&row.number) && !is_cancelled {
             continue;

@@ -6,7 +6,7 @@
 //!
 //! 1. The other batch has a reminder of the appointment, with the same sending day and the same or
 //!    a wiped wording, which waits, may have gone, can be resent, was cancelled for this customer,
-//!    or was skipped for an opt-out. Once the row was left out, its wording no longer matters.
+//!    or was skipped for an opt-out. Once the row was left out, its own wording no longer matters.
 //! 2. The row is due by today, and the other batch had a reminder in doubt at its slot, which it
 //!    has changed or removed since.
 //!
@@ -60,6 +60,8 @@ struct Alike {
     may_have_gone: bool,
     /// The wordings that make an equal reminder needless. `None` is a wiped one.
     texts: BTreeSet<Option<u64>>,
+    /// One of those reminders has not been reworded since a row was left to it.
+    keeps_claim: bool,
     /// The wordings of the live reminders that go a day earlier or later.
     next_day_texts: BTreeSet<u64>,
     /// A live reminder has the row's sending day.
@@ -128,7 +130,7 @@ pub(super) fn find_overlap(
     duplicates: &mut BTreeMap<u32, String>,
 ) -> Overlap {
     let batch = other.calendar.batch;
-    let mut rows = Vec::from_iter(plan.to_send().chain(plan.to_change()));
+    let mut rows = Vec::from_iter(plan.new_texts());
     rows.sort_by_key(|row| row.key);
 
     let mut overlap = Overlap {
@@ -160,7 +162,7 @@ pub(super) fn find_overlap(
                 plan.calendar.day(row.timing.not_before_ms) <= plan.calendar.day(plan.now_ms);
             let has_its_text = alike.texts.contains(&Some(row.wording))
                 || alike.texts.contains(&None)
-                || !alike.texts.is_empty() && is_claimed(claims, row);
+                || alike.keeps_claim && is_claimed(claims, row);
             if has_its_text || alike.may_have_gone && is_due_by_today {
                 duplicates
                     .entry(row.row)
@@ -230,6 +232,7 @@ fn alike(
                 alike.is_live_on_same_day |= is_live(known);
                 if makes_a_copy_needless(known) {
                     alike.texts.insert(known.wording());
+                    alike.keeps_claim |= !known.was_reworded;
                 }
             }
             1 if is_live(known) => alike.next_day_texts.extend(known.wording()),

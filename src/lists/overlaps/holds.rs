@@ -5,7 +5,7 @@
 //! |---|---|
 //! | A row that plainly says cancelled | The reminders of that number, name and appointment. |
 //! | A customer at a new time | The reminder of the old time, if both batches have the same text and share an appointment, and that time lies within the file's days. |
-//! | A row that plainly refuses | The advertisements for that number. |
+//! | A row that refuses texts or advertising | The advertisements for that number. |
 //!
 //! A reminder stays if the file also has its appointment. Each cause holds a message only once, so
 //! a release lasts although the next day's sheet says the same. A message that has failed, or may
@@ -43,7 +43,7 @@ impl Statements {
         let mailing = &composer.mailing;
 
         let mut found = Self::default();
-        for row in mailing.rows().chain(mailing.sheet().hidden_rows()) {
+        for row in mailing.all_rows() {
             if plan.objections.plainly_says_cancelled(row.number)
                 && let Some((_, own)) = composer.appointment(&row)
                 && plan.calendar.is_ahead(mark::time(own.at))
@@ -52,7 +52,7 @@ impl Statements {
                 let name = composer.person(&row).name;
                 found.cancelled.push((number, own.at, name, row.number));
             }
-            if plan.objections.plainly_refuses(row.number)
+            if plan.objections.may_refuse(row.number)
                 && let Ok(number) = composer.number(&row)
             {
                 found.refusing.push((number, row.number));
@@ -176,12 +176,7 @@ fn outdated_reminders(
         }
     }
 
-    let days = LazyCell::new(|| {
-        let mailing = &composer.mailing;
-        let rows = mailing.rows().chain(mailing.sheet().hidden_rows());
-        let days = rows.filter_map(|row| Some(composer.appointment(&row)?.1.at.date()));
-        plan.first_day()..=days.max()
-    });
+    let days = LazyCell::new(|| plan.days().min()..=plan.days().max());
     let standing = LazyCell::new(|| standing_slots(plan, other, slots));
 
     let mut found = Vec::new();

@@ -27,7 +27,7 @@ use ring::hmac;
 use self::dropped::{dropped_appointments, find_related};
 use self::duplicates::{find_overlap, leave_out_duplicates};
 use self::holds::{Statements, find_holds, newly_moved_rows};
-use self::reliance::{count_uncovered, discount_cancellations, end_reliance, rely_on};
+use self::reliance::{count_uncovered, discount_changes, end_reliance, rely_on};
 use self::repeats::{find_repeats, free_reworded, require_same_class};
 use self::warnings::is_worth_a_warning;
 use crate::base::clock::DAY_MS;
@@ -193,7 +193,7 @@ pub(super) fn compare_with_other_batches(
     let slots = slots(plan);
     let dropped = dropped_appointments(plan, &claims, &slots);
     let statements = Statements::read(plan);
-    let has_rows = plan.to_send().chain(plan.to_change()).next().is_some();
+    let has_rows = plan.new_texts().next().is_some();
     let may_end_reliance = plan.update.is_some()
         && (claims.values().any(|claim| claim.is_current)
             || plan.left_out.has_stored(remark_code::IN_OTHER_BATCH));
@@ -233,7 +233,7 @@ pub(super) fn compare_with_other_batches(
             },
         };
 
-        discount_cancellations(plan, operator, &mut other)?;
+        discount_changes(plan, operator, &mut other)?;
         require_same_class(plan, &other)?;
         let overlap = if has_appointments && batch.written.before.is_some() {
             find_overlap(plan, &other, &slots, &claims, &mut duplicates)

@@ -1,6 +1,6 @@
 //! A batch *relies* on the waiting messages of another, to which it has left rows. If such a
-//! message is cancelled, neither batch has one, so the relying batch is named to be uploaded again.
-//! It also needs attention, unless a person has cancelled the message for its customer.
+//! message is cancelled or reworded, neither batch has that text, so the relying batch is named to be
+//! uploaded again. It also needs attention, unless a person has cancelled the message for its customer.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,12 +11,13 @@ use crate::lists::options::key::RowKey;
 use crate::lists::plan::reading::Skip;
 use crate::lists::plan::{Checked, Plan};
 use crate::lists::report::Overlap;
-use crate::lists::stored::members::Known;
+use crate::lists::stored::members::{self, Known};
 use crate::lists::stored::repeats::Repeats;
 use crate::model::lifecycle::Status;
 use crate::operations::{Operator, Refusal};
 use crate::spreadsheet::table::Row;
-use crate::store::inbox::lists::ties::{self, TieKind};
+use crate::store::inbox::lists::ties::{self, Tie, TieKind};
+use crate::store::inbox::problems::uncovered::Cause;
 use crate::store::outbox::batches::Definition;
 
 /// Plans a tie for each waiting or rejected message of the other batch that has made a row a duplicate.
@@ -33,7 +34,7 @@ pub(super) fn rely_on(plan: &mut Plan<'_>, other: &Other<'_>, duplicates: &BTree
     };
 
     let mut left = BTreeMap::<_, BTreeSet<_>>::new();
-    for row in plan.to_send().chain(plan.to_change()) {
+    for row in plan.new_texts() {
         if duplicates.get(&row.row) == Some(&other.calendar.batch.name)
             && let Ok(number) = plan.composer.number(&plan.row(row.row))
         {
@@ -63,6 +64,20 @@ pub(super) fn rely_on(plan: &mut Plan<'_>, other: &Other<'_>, duplicates: &BTree
     }
 }
 
+/// This batch's ties of one kind to the other batch's messages.
+fn ties_to(
+    plan: &Plan<'_>,
+    operator: &Operator,
+    other: &Other<'_>,
+    kind: TieKind,
+) -> Result<BTreeMap<RowKey, Tie>, Refusal> {
+    let prefix = format!("{}:", other.calendar.batch.key());
+    let mut ties = ties::with_prefix(&*operator.read()?, &prefix, kind)?;
+    ties.retain(|tie| tie.list == plan.calendar.batch.id());
+    let with_key = |tie: Tie| Some((RowKey::parse(&tie.dedup_key)?, tie));
+    Ok(ties.into_iter().filter_map(with_key).collect())
+}
+
 /// Plans to end the ties to the other batch's messages for whose numbers this update leaves out no
 /// row, as after that row was removed or reworded.
 pub(super) fn end_reliance(
@@ -72,9 +87,7 @@ pub(super) fn end_reliance(
     duplicates: &BTreeMap<u32, String>,
     repeats: &Repeats,
 ) -> Result<(), Refusal> {
-    let prefix = format!("{}:", other.calendar.batch.key());
-    let mut ties = ties::with_prefix(&*operator.read()?, &prefix, TieKind::ReliedOn)?;
-    ties.retain(|tie| tie.list == plan.calendar.batch.id());
+    let mut ties = ties_to(plan, operator, other, TieKind::ReliedOn)?;
     // An invalid row may be one of them.
     if ties.is_empty() || plan.report.invalid > 0 {
         return Ok(());
@@ -83,7 +96,7 @@ pub(super) fn end_reliance(
     let is_left = |row: &&Checked| {
         duplicates.contains_key(&row.row) || repeats.lists_of(row.key).next().is_some()
     };
-    let left = plan.to_send().chain(plan.to_change()).filter(is_left);
+    let left = plan.new_texts().filter(is_left);
     // The file may be one part of the list, so these rows may still be wanted.
     let mailing = &plan.composer.mailing;
     let is_kept = |row: &Row<'_>| {
@@ -105,17 +118,16 @@ pub(super) fn end_reliance(
     let numbers = rows.filter_map(|row| plan.composer.number(&row).ok());
     let numbers = BTreeSet::from_iter(numbers.map(|number| other.key_of(&number)));
 
-    ties.retain(|tie| {
-        RowKey::parse(&tie.dedup_key).is_some_and(|key| !numbers.contains(&key.number()))
-    });
+    ties.retain(|key, _| !numbers.contains(&key.number()));
     plan.report.new_notes += ties.len() as u32;
-    plan.claims.no_longer_relied_on.extend(ties);
+    plan.claims.no_longer_relied_on.extend(ties.into_values());
     Ok(())
 }
 
-/// Whoever cancels a message on which this batch relies is told to upload this one again, so the
-/// cancellation counts like that of a whole list. A job's next run is no such decision.
-pub(super) fn discount_cancellations(
+/// Whoever cancels or rewords a message on which this batch relies is told to upload this one again.
+/// So the cancellation counts like that of a whole list, and the reworded message no longer stands
+/// for the row. A job's next run is no such decision.
+pub(super) fn discount_changes(
     plan: &Plan<'_>,
     operator: &Operator,
     other: &mut Other<'_>,
@@ -124,89 +136,111 @@ pub(super) fn discount_cancellations(
         return Ok(());
     }
 
-    let prefix = format!("{}:", other.calendar.batch.key());
-    let id = plan.calendar.batch.id();
-    for tie in ties::with_prefix(&*operator.read()?, &prefix, TieKind::ReliedOn)? {
-        let known = RowKey::parse(&tie.dedup_key).and_then(|key| other.members.get_mut(&key));
-        if let Some(known) = known
-            && tie.list == id
+    for (key, tie) in ties_to(plan, operator, other, TieKind::ReliedOn)? {
+        if let Some(known) = other.members.get_mut(&key)
             && !tie.is_of_reminder
             && known.content.is_some()
         {
             known.facts.is_cancelled_in_bulk = true;
         }
     }
+
+    // A tie does not say which of a number's rows it is for.
+    let in_doubt = ties_to(plan, operator, other, TieKind::RewordedInDoubt)?;
+    for key in ties_to(plan, operator, other, TieKind::Reworded)?.into_keys() {
+        if let Some(known) = other.members.get_mut(&key) {
+            known.was_reworded = in_doubt.range(key.siblings()).next().is_none();
+        }
+    }
     Ok(())
 }
 
-/// Counts, for each of `batches`, the messages on which it relies and that this update removes or
-/// moves. A cancelled booking and a number that refuses want no message from any batch.
+/// Counts, for each of `batches`, the messages on which it relies and that this update removes, moves
+/// or rewords. A cancelled booking and a number that refuses want no message from any batch.
 pub(super) fn count_uncovered(
     plan: &mut Plan<'_>,
     operator: &Operator,
     batches: &[Definition],
 ) -> Result<(), Refusal> {
-    let Some(update) = &plan.update else {
+    let composer = plan.composer;
+    let prefix = format!("{}:", composer.blank.dedup_key);
+    let ties = ties::with_prefix(&*operator.read()?, &prefix, TieKind::ReliedOn)?;
+    let Some(update) = plan.update.as_ref().filter(|_| !ties.is_empty()) else {
         return Ok(());
     };
-    let moved = update.changed.iter().filter(|row| row.has_moved);
-    let keys = update
-        .removed
-        .iter()
-        .copied()
-        .chain(moved.map(|row| row.key));
-    // A message is held for its row when the relying batch drops that row.
-    let keys = BTreeSet::from_iter(keys.filter(|key| !plan.members[key].is_held_for_its_row()));
-    if keys.is_empty() {
-        return Ok(());
-    }
 
-    let composer = plan.composer;
-    let mailing = &composer.mailing;
     let objections = &plan.objections;
     let mut cancelled = BTreeSet::new();
     let mut refusing = BTreeSet::new();
-    for row in mailing.rows().chain(mailing.sheet().hidden_rows()) {
+    for row in composer.mailing.all_rows() {
         let number = || composer.key_of(&row).map(RowKey::number);
         if objections.plainly_says_cancelled(row.number) {
-            cancelled.insert((number(), composer.appointment(&row).map(|(_, own)| own.at)));
+            cancelled.insert((number(), composer.appointment_time(&row)));
         } else if objections.plainly_refuses(row.number) {
             refusing.extend(number().filter(|number| objections.of_number(*number).is_some()));
         }
     }
 
-    let prefix = format!("{}:", composer.blank.dedup_key);
-    let mut uncovered = BTreeMap::<_, BTreeMap<_, _>>::new();
-    for tie in ties::with_prefix(&*operator.read()?, &prefix, TieKind::ReliedOn)? {
-        if let Some(key) = RowKey::parse(&tie.dedup_key)
-            && keys.contains(&key)
-            && !refusing.contains(&key.number())
-            && !(tie.is_of_reminder
-                && cancelled.contains(&(Some(key.number()), plan.members[&key].appointment)))
+    let (stored, _) =
+        members::load_to_compare(operator, plan.calendar.batch, &composer.wording, false)?;
+    let changed = BTreeMap::from_iter(plan.new_texts().map(|row| (row.key, *row)));
+    let removed = BTreeSet::from_iter(&update.removed);
+    let mut uncovered = BTreeMap::<_, BTreeSet<_>>::new();
+    for tie in ties {
+        let member = RowKey::parse(&tie.dedup_key).and_then(|key| plan.members.get_key_value(&key));
+        let batch = batches.iter().find(|batch| batch.id() == tie.list);
+        let Some(((key, known), batch)) = member.zip(batch) else {
+            continue;
+        };
+
+        let is_unwanted = refusing.contains(&key.number())
+            || tie.is_of_reminder && cancelled.contains(&(Some(key.number()), known.appointment));
+        let until_ms =
+            batch.limit_to_deadline(tie.matters_until_ms(plan.now_ms, plan.calendar.zone));
+        let row = changed.get(key);
+        let cause = if removed.contains(key) || row.is_some_and(|row| row.has_moved) {
+            // A message is held for its row when the relying batch drops that row.
+            (!known.is_held_for_its_row() && !is_unwanted).then_some(Cause::Cancelled)
+        } else if row
+            .is_some_and(|row| stored.get(key).and_then(Known::wording) != Some(row.wording))
         {
-            let until_ms = tie.matters_until_ms(plan.now_ms, plan.calendar.zone);
-            uncovered.entry(tie.list).or_default().insert(key, until_ms);
+            let kind = if known.was_requested {
+                TieKind::RewordedInDoubt
+            } else {
+                TieKind::Reworded
+            };
+            plan.claims
+                .reworded
+                .entry(*key)
+                .or_default()
+                .push(Tie { kind, ..tie });
+            (!known.was_requested).then_some(Cause::Reworded)
+        } else {
+            None
+        };
+
+        if let Some(cause) = cause {
+            let latest_ms = plan
+                .claims
+                .uncovered
+                .entry((batch.key(), cause))
+                .or_default();
+            *latest_ms = until_ms.max(*latest_ms);
+            uncovered.entry(&batch.name).or_default().insert(key);
         }
     }
 
     let overlaps = &mut plan.report.overlaps;
-    for batch in batches {
-        let Some(keys) = uncovered.get(&batch.id()) else {
-            continue;
-        };
-        if let Some(overlap) = overlaps.iter_mut().find(|one| one.batch == batch.name) {
+    for (name, keys) in uncovered {
+        if let Some(overlap) = overlaps.iter_mut().find(|one| one.batch == *name) {
             overlap.uncovered = keys.len() as u32;
         } else {
             overlaps.push(Overlap {
-                batch: batch.name.clone(),
+                batch: name.clone(),
                 uncovered: keys.len() as u32,
                 ..Overlap::default()
             });
         }
-        let until_ms = keys.values().copied().fold(0, i64::max);
-        plan.claims
-            .uncovered
-            .push((batch.key(), batch.limit_to_deadline(until_ms)));
     }
     Ok(())
 }

@@ -10,7 +10,7 @@
 //!
 //! - **A row that was left out stays so,** although a later upload gives it another sending day.
 //!   The batch remembers which other batch has its message. Only that batch can free the row, by
-//!   showing that the message has not gone and never will.
+//!   showing that this text has not gone and never will.
 //! - **An update that changes the row's own text compares it again,** while its batch has waiting
 //!   messages. Later, the other rows do not get the new text either.
 
@@ -75,17 +75,14 @@ pub(super) fn require_same_class(plan: &Plan<'_>, other: &Other<'_>) -> Result<(
 
     // A text that quotes only names is the same for other customers.
     let composer = plan.composer;
-    let mut quoted = composer
-        .mailing
-        .columns()
-        .filter(|column| composer.quotes(*column));
+    let mut quoted = composer.quoted_columns();
     let is_same_for_all = !advertised.is_empty()
         && other.has_text_of(plan)
         && quoted.all(|column| composer.roles(column).contains(&"name"));
     let is_unmarked = |row: &&Checked| {
         row.class != Class::Advertising && (is_same_for_all || advertised.contains(&row.wording))
     };
-    let Some(Checked { row, .. }) = plan.to_send().chain(plan.to_change()).find(is_unmarked) else {
+    let Some(Checked { row, .. }) = plan.new_texts().find(is_unmarked) else {
         return Ok(());
     };
 
@@ -118,7 +115,7 @@ pub(super) fn find_repeats(
     let mut waiting_rows = Vec::new();
 
     let texts = BTreeSet::from_iter(other.members.values().filter_map(Known::wording));
-    let mut rows = Vec::from_iter(plan.to_send().chain(plan.to_change()));
+    let mut rows = Vec::from_iter(plan.new_texts());
     rows.retain(|row| texts.contains(&row.wording) || repeats.stored.contains(&(row.key, list)));
     rows.sort_by_key(|row| row.key);
 
@@ -132,7 +129,9 @@ pub(super) fn find_repeats(
         let mut by_wording = BTreeMap::<_, Vec<_>>::new();
         let mut unsent = BTreeSet::new();
         let mut standing = BTreeSet::new();
+        let mut has_reworded = false;
         for (_, known) in household {
+            has_reworded |= known.was_reworded;
             by_wording.entry(known.wording()).or_default().push(known);
             if makes_a_copy_needless(known) {
                 standing.insert(known.wording());
@@ -146,7 +145,7 @@ pub(super) fn find_repeats(
             // The message to which the row was left may have been reworded or wiped since.
             let wording = Some(row.wording);
             let is_freed = standing.is_empty() && !unsent.is_empty()
-                || unsent.contains(&wording)
+                || (has_reworded || unsent.contains(&wording))
                     && !standing.contains(&wording)
                     && !standing.contains(&None);
             if is_freed {

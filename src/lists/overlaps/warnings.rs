@@ -121,8 +121,8 @@ pub(crate) fn overlap_warnings(plan: &Plan<'_>) -> Vec<Remark> {
         if *uncovered > 0 {
             all.push(remark!(
                 "LEFT_TO_THIS_BATCH",
-                "this update removes rows that the list {batch} has left to this one, and has no messages for: {uncovered}. If they should still get one, upload {batch} again",
-                "여기서 빠지는 {uncovered}건은 ‘{batch}’ 명단에도 있지만 거기에는 메시지가 없습니다. 그래도 보내야 한다면 그 명단을 다시 올려 주세요"
+                "this update removes or rewords rows that the list {batch} has left to this one, and has no messages for: {uncovered}. If they should still get one, upload {batch} again",
+                "여기서 빠지거나 내용이 바뀌는 {uncovered}건은 ‘{batch}’ 명단에도 있지만 거기에는 메시지가 없습니다. 그래도 보내야 한다면 그 명단을 다시 올려 주세요"
             ));
         }
     }
@@ -141,7 +141,7 @@ fn why_held(batch: &str, kind: TieKind) -> Remark {
             "reminders that wait in the list {batch} are put on hold, because these rows have their customers at another time. Release those of a second visit",
             "예약 시각이 달라 ‘{batch}’ 명단의 예전 알림을 확인 대기로 돌립니다. 예약이 둘이라면 그 알림도 보내 주세요"
         ),
-        TieKind::Cancelled | TieKind::ReliedOn => remark!(
+        _ => remark!(
             "HOLDS_OTHER_BATCH",
             "reminders that wait in the list {batch} are put on hold, because these rows say that they are cancelled",
             "취소된 예약이어서 ‘{batch}’ 명단에서 대기 중인 알림을 확인 대기로 돌립니다"

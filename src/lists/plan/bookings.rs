@@ -24,7 +24,7 @@ impl Booking {
         composer: &Composer<'_>,
         row: &Row<'_>,
     ) -> impl Iterator<Item = Self> + use<> {
-        let appointment = composer.appointment(row).map(|(_, own)| own.at);
+        let appointment = composer.appointment_time(row);
         Self::of(Person::of(&composer.sheet_row(row)), appointment)
     }
 

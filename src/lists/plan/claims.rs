@@ -1,10 +1,13 @@
 //! What an upload leaves to other batches. `overlaps/` fills it in.
 
+use std::collections::BTreeMap;
+
 use super::Checked;
 use crate::lists::options::key::RowKey;
 use crate::lists::stored::repeats::Repeats;
 use crate::store::inbox::lists::sheet_rows::SheetRow;
 use crate::store::inbox::lists::ties::Tie;
+use crate::store::inbox::problems::uncovered::Cause;
 
 /// The changes that an upload makes to its batch's claims.
 #[derive(Default)]
@@ -22,9 +25,11 @@ pub(crate) struct Claims {
     pub(crate) relied_on: Vec<Tie>,
     /// The stored ties to such messages whose rows this update no longer leaves out.
     pub(crate) no_longer_relied_on: Vec<Tie>,
-    /// The keys of the batches that must be uploaded again, because this update cancels messages
-    /// on which they rely. Each has the time until which that matters.
-    pub(crate) uncovered: Vec<(String, i64)>,
+    /// The keys of the batches that must be uploaded again, because this update cancels or rewords
+    /// messages on which they rely. Each has the time until which that matters.
+    pub(crate) uncovered: BTreeMap<(String, Cause), i64>,
+    /// The ties that the rewording of each such message adds.
+    pub(crate) reworded: BTreeMap<RowKey, Vec<Tie>>,
     /// In the order of their batches.
     pub(crate) holds: Vec<HoldElsewhere>,
 }

@@ -45,7 +45,7 @@ impl Plan<'_> {
         }
 
         let mailing = &self.composer.mailing;
-        let rows = mailing.rows().chain(mailing.sheet().hidden_rows());
+        let rows = mailing.all_rows();
         let mut found = Contradictions::default();
         let mut booked = BTreeSet::new();
         for row in rows.filter(|row| self.speaks_against_message(row)) {

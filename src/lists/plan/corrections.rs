@@ -70,6 +70,12 @@ impl Plan<'_> {
         found
     }
 
+    /// Those messages without a row that `is_meant` selects, and whose bookings have another number now.
+    pub(crate) fn renumbered(&self, is_meant: impl Fn(&Known) -> bool) -> BTreeSet<RowKey> {
+        let rows = self.renumbered_rows(&self.missing_bookings(is_meant));
+        rows.into_values().flatten().collect()
+    }
+
     /// Holds the new rows whose bookings a person has stopped under another number.
     pub(super) fn hold_renumbered_stops(&mut self) {
         let stopped = self.missing_bookings(|known| {
@@ -87,8 +93,7 @@ impl Plan<'_> {
             return Ok(Vec::new());
         }
 
-        let bookings = self.missing_bookings(|known| known.has_row);
-        let booked = self.renumbered_rows(&bookings).into_values().flatten();
+        let booked = self.renumbered(|known| known.has_row).into_iter();
         let (mut found, others): (BTreeSet<_>, _) =
             booked.partition(|key| is_open(&self.members[key]));
         // A further part of the list whose key cells start again also matches other messages.

@@ -186,12 +186,10 @@ impl Plan<'_> {
     /// Notes a few last rows that follow the table's only gap. They may be a footer in unknown
     /// words.
     pub(crate) fn doubt_last_rows(&mut self) {
-        let sheet = self.composer.mailing.sheet();
         let numbers: BTreeSet<u32> = self
             .composer
             .mailing
-            .rows()
-            .chain(sheet.hidden_rows())
+            .all_rows()
             .map(|row| row.number)
             .collect();
 
@@ -232,7 +230,7 @@ impl Doubt {
             Self::Short => ("SHORT_ROWS", "these rows will be sent, although they have fewer cells than there are headings", "열 제목보다 칸이 적지만 발송합니다"),
             Self::AfterGap => ("AFTER_GAP", "the last rows are separated from the table, but will be sent. Check that they are not a footer", "표와 떨어져 있는 마지막 행도 발송합니다. 고객이 맞는지 확인해 주세요"),
             Self::Landline => ("LANDLINE", "these numbers are landlines, which usually cannot receive text messages", "문자를 받지 못할 수 있는 일반 전화번호입니다"),
-            Self::TimePassed => ("SENT_AT_ONCE", "these reminders are overdue and will be sent immediately. Check that their text is still correct", "보낼 시각이 이미 지나 바로 발송합니다. 내용이 여전히 맞는지 확인해 주세요"),
+            Self::TimePassed => (remark_code::SENT_AT_ONCE, "these reminders are overdue and will be sent immediately. Check that their text is still correct", "보낼 시각이 이미 지나 바로 발송합니다. 내용이 여전히 맞는지 확인해 주세요"),
             Self::OtherZone => ("OTHER_TIME_ZONE", "these texts quote a time in another time zone, which is not the local time of the appointment. Export local times",
                 "내용에 들어가는 시각이 다른 시간대 기준이어서 실제 예약 시각과 다릅니다. 현지 시각으로 적어 주세요"),
             Self::Night => ("NIGHT", "these messages would go out at night, between 21:00 and 08:00", "밤(21:00~08:00)에 발송됩니다"),

@@ -70,7 +70,7 @@ impl Plan<'_> {
     /// that a person can send it by hand, and asks for a call.
     pub(crate) fn list(&mut self, row: &Row<'_>, bar: Bar, message: &Message) {
         let remark = why_listed(bar);
-        self.count_changed(row.number, remark.clone());
+        self.report.leave_out_changed(row.number, remark.clone());
 
         let Bar::Replaces(key) = bar else {
             self.keep_left_out(row, remark, None);

@@ -218,7 +218,7 @@ impl<'a> Plan<'a> {
             kept: BTreeMap::new(),
             left_out: LeftOut::read(operator, &batch.definition)?,
             update,
-            objections: Objections::find(composer),
+            objections: Objections::find(composer, options.is_trial),
             contradictions: Contradictions::default(),
             doubts: Doubts::default(),
             options,
@@ -338,10 +338,6 @@ impl<'a> Plan<'a> {
         }
     }
 
-    pub(super) fn count_changed(&mut self, row: u32, remark: Remark) {
-        self.report.leave_out_changed(row, remark);
-    }
-
     /// Adds rows to `additions`, with what the opt-outs and `[limits] same_text` say about them.
     fn add(&mut self, operator: &Operator, rows: Vec<(Checked, Message)>) -> Result<(), ListError> {
         let messages = Vec::from_iter(rows.iter().map(|(_, message)| message));
@@ -459,6 +455,11 @@ impl<'a> Plan<'a> {
             .flat_map(|update| update.changed.iter().chain(&update.returning))
     }
 
+    /// The rows whose messages this upload queues or changes.
+    pub(super) fn new_texts(&self) -> impl Iterator<Item = &Checked> {
+        self.to_send().chain(self.to_change())
+    }
+
     pub(super) fn row(&self, number: u32) -> Row<'a> {
         self.composer
             .mailing
@@ -466,6 +467,12 @@ impl<'a> Plan<'a> {
             .rows_from(number)
             .next()
             .expect("the row was read before")
+    }
+
+    /// A valid row's message as it would leave.
+    pub(super) fn outgoing(&self, row: u32) -> Message {
+        let mut input = self.message(row);
+        render::predict(self.settings, &mut input).apply(input)
     }
 
     /// Composes the message of a valid row again, with the key that the plan gave it.

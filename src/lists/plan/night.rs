@@ -45,8 +45,7 @@ impl Plan<'_> {
     pub(crate) fn postponed_rows(&self) -> Option<Remark> {
         let time = format::date_and_time(self.quiet_until_ms?, &self.settings.agent.timezone);
         let rows = self
-            .to_send()
-            .chain(self.to_change())
+            .new_texts()
             .filter(|row| self.postponed_ms(row).is_some());
 
         let remark = remark!(

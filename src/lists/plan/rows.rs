@@ -186,7 +186,7 @@ impl Plan<'_> {
                     "an earlier update cancelled this row. To send it, upload the file as an update",
                     "전에 명단에서 빼서 취소한 행입니다. 다시 보내려면 ‘바뀐 내용 반영’을 선택해 주세요"
                 );
-                self.count_changed(row.number, remark);
+                self.report.leave_out_changed(row.number, remark);
             }
             Some(known) if self.contradicts(&checked, known) => {
                 self.reject_contradiction(row, &[checked.key])
@@ -204,7 +204,7 @@ impl Plan<'_> {
                     "the row differs from the earlier upload, whose message no longer waits. Nothing is sent again",
                     "전에 올린 내용과 다르지만, 먼저 등록한 메시지가 이미 발송되었거나 끝나 다시 보내지 않습니다"
                 );
-                self.count_changed(row.number, remark);
+                self.report.leave_out_changed(row.number, remark);
             }
         }
         None

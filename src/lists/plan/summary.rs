@@ -109,8 +109,7 @@ impl Plan<'_> {
     }
 
     fn sample(&self, row: u32) -> Sample {
-        let mut input = self.message(row);
-        let outgoing = render::predict(self.settings, &mut input).apply(input);
+        let outgoing = self.outgoing(row);
         Sample {
             row,
             recipient: words::masked(&outgoing.recipient),

@@ -28,7 +28,7 @@ pub(crate) enum Subject {
 
 impl Subject {
     pub(crate) fn of_row(composer: &Composer<'_>, row: &Row<'_>) -> Option<Self> {
-        let appointment = composer.appointment(row).map(|(_, own)| own.at);
+        let appointment = composer.appointment_time(row);
         Some(Self::of_message(
             composer,
             composer.key_of(row)?,

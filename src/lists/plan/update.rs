@@ -12,6 +12,9 @@
 //! text is still kept from being resent, because it may turn out to be lost. If a due reminder moves
 //! while it is in doubt, its customer needs a call even after it is SENT, because the vendor may
 //! have the old text. A removed reminder returns only for a row with the same time and name.
+//!
+//! A job's reminder needs no call if its row disappears or moves later: the customer has usually just
+//! done what it asked.
 
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -176,14 +179,14 @@ impl Plan<'_> {
                 "the text has changed, but the customer was already reminded of this appointment",
                 "내용이 바뀌었지만 이미 알림을 보낸 예약이어서 다시 보내지 않습니다"
             );
-            self.count_changed(row.row, remark);
+            self.report.leave_out_changed(row.row, remark);
         } else if is_outdated && has_arrived && !is_misleading {
             let remark = remark!(
                 "CHANGED",
                 "the text has changed, but a reminder of this appointment has gone. Once the list is saved, its old text is never resent. If it was not delivered, it needs attention",
                 "내용이 바뀌었지만 이미 알림을 보낸 예약이어서 다시 보내지 않습니다. 명단을 저장하면 예전 내용도 재발송되지 않습니다. 도착하지 않았다면 ‘확인 필요’에 나옵니다"
             );
-            self.count_changed(row.row, remark);
+            self.report.leave_out_changed(row.row, remark);
             self.stop_old_text(row.key, known);
         } else if is_outdated && known.facts.was_called {
             let remark = remark!(
@@ -191,7 +194,7 @@ impl Plan<'_> {
                 "the customer was already called about this row. Call again if it has changed since",
                 "전화로 알린 고객입니다. 그 뒤에 또 바뀌었다면 다시 연락해 주세요"
             );
-            self.count_changed(row.row, remark);
+            self.report.leave_out_changed(row.row, remark);
             self.stop_old_text(row.key, known);
         } else if is_outdated && (known.was_requested || known.status == Some(Status::Expired)) {
             self.report.changed += 1;
@@ -202,14 +205,14 @@ impl Plan<'_> {
                 "the row has changed, but its message was skipped and will not be sent",
                 "내용이 바뀌었지만 발송에서 제외된 메시지여서 보내지 않습니다"
             );
-            self.count_changed(row.row, remark);
+            self.report.leave_out_changed(row.row, remark);
         } else if is_outdated || known.was_removed() {
             let remark = remark!(
                 "CHANGED",
                 "this row's message was cancelled earlier and will not be sent",
                 "전에 취소한 메시지여서 다시 보내지 않습니다"
             );
-            self.count_changed(row.row, remark);
+            self.report.leave_out_changed(row.row, remark);
         } else {
             self.count_known(&row, known);
         }
@@ -304,9 +307,33 @@ impl Plan<'_> {
             }
         }
 
+        if self.options.is_job && self.composer.has_appointments() {
+            let renumbered = self.renumbered(|known| known.was_requested);
+            let needs_no_call = |(key, known): &mut (RowKey, &Known)| {
+                !known.facts.is_to_call
+                    && !renumbered.contains(key)
+                    && !self.left_out.calls.contains_key(key)
+                    && !self.may_have_moved_earlier(*key, known)
+            };
+            for (key, known) in Vec::from_iter(outdated.extract_if(.., needs_no_call)) {
+                self.stop_old_text(key, known);
+            }
+        }
+
         let mut update = std::mem::take(self.update());
         self.find_calls(&outdated, &mut update);
         self.update = Some(update);
+    }
+
+    /// Whether the number has a new or moved row between today and this message's appointment.
+    fn may_have_moved_earlier(&self, key: RowKey, known: &Known) -> bool {
+        self.in_file.range(key.siblings()).any(|(key, row)| {
+            let is_new = row.has_moved || self.members.get(key).is_none_or(|one| one.may_return);
+            let at = row.appointment.map(|own| own.at);
+            is_new
+                && at < self.calendar.appointment_of(known)
+                && at.map(|at| at.date()) >= Some(self.calendar.day(self.now_ms))
+        })
     }
 
     /// Decides which customers are called. `outdated` are the messages without a row that may have
@@ -358,15 +385,13 @@ impl Plan<'_> {
     /// Whether the file's first appointment is after today, counting the rows that are left out.
     /// Such an export of the coming days says nothing about today's appointments.
     fn begins_after_today(&self) -> bool {
-        self.first_day() > Some(self.calendar.day(self.now_ms))
+        self.days().min() > Some(self.calendar.day(self.now_ms))
     }
 
-    /// The day of the file's first appointment, counting the rows that are left out.
-    pub(crate) fn first_day(&self) -> Option<Date> {
-        let mailing = &self.composer.mailing;
-        let rows = mailing.rows().chain(mailing.sheet().hidden_rows());
-        rows.filter_map(|row| Some(self.composer.appointment(&row)?.1.at.date()))
-            .min()
+    /// The days of the file's appointments, counting the rows that are left out.
+    pub(crate) fn days(&self) -> impl Iterator<Item = Date> {
+        let rows = self.composer.mailing.all_rows();
+        rows.filter_map(|row| Some(self.composer.appointment_time(&row)?.date()))
     }
 
     fn first_reminders(&self) -> FirstReminders {

@@ -40,7 +40,7 @@ pub(crate) fn redefine(plan: &Plan<'_>, batch: &Batch) -> Definition {
 
     // An empty list cannot show that its options fit the batch's columns.
     let mailing = &plan.composer.mailing;
-    let mut rows = mailing.rows().chain(mailing.sheet().hidden_rows());
+    let mut rows = mailing.all_rows();
     if rows.next().is_none() {
         return definition;
     }
@@ -105,6 +105,7 @@ pub(crate) fn redefine(plan: &Plan<'_>, batch: &Batch) -> Definition {
     }
 
     definition.written.consent.clone_from(&options.consent);
+    definition.written.date_order = options.date_order;
     definition.written.late_rows = plan.report.too_late;
     let excluded = plan.report.skipped.get(remark_code::EXCLUDED);
     definition.written.excluded_rows = excluded.copied().unwrap_or(0);
@@ -133,7 +134,12 @@ pub(crate) fn has_new_options(plan: &Plan<'_>, batch: &Batch) -> bool {
         let columns = RowTimes::columns(&options, &plan.composer.mailing).ok();
         let lead_time = options.before.as_deref().and_then(time::lead_time);
         let time_of_day = options.at.as_deref().and_then(time::time_of_day);
-        (columns, lead_time.map(Span::fieldwise), time_of_day)
+        (
+            columns,
+            options.date_order,
+            lead_time.map(Span::fieldwise),
+            time_of_day,
+        )
     };
     let upcoming_ms = |one: &Definition| one.not_before_ms.filter(|time_ms| *time_ms > plan.now_ms);
 

@@ -4,7 +4,6 @@
 use std::collections::BTreeMap;
 
 use crate::base::text::remark::{Remark, remark};
-use crate::ingest::render;
 use crate::lists::plan::Plan;
 use crate::model::message::Class;
 use crate::model::remark_code;
@@ -39,7 +38,7 @@ pub(crate) fn check_expiry(plan: &Plan<'_>) -> Result<Option<Remark>, Remark> {
 }
 
 fn expiring_rows(plan: &Plan<'_>) -> Vec<u32> {
-    let rows = plan.to_send().chain(plan.to_change());
+    let rows = plan.new_texts();
     let mut rows = rows
         .filter(|row| row.class == Class::Advertising && !row.timing.has_expired(plan.now_ms))
         .peekable();
@@ -48,8 +47,7 @@ fn expiring_rows(plan: &Plan<'_>) -> Vec<u32> {
     };
 
     // All rows have the same channel and destination, so one message can stand for each.
-    let mut input = plan.message(first.row);
-    let mut message = render::predict(plan.settings, &mut input).apply(input);
+    let mut message = plan.outgoing(first.row);
     let policy = Policy::new(plan.settings);
     let mut verdicts = BTreeMap::new();
 

@@ -37,7 +37,7 @@ pub(super) fn describe(
     report.sheet = Some(mailing.sheet().name.clone()).filter(|name| !name.is_empty());
     report.time_zone = plan.settings.agent.zone_name().to_owned();
     report.phone_column = mailing.describe(mailing.phone_column);
-    report.lacks_consent = composer.is_advertising && !mailing.selects_consent();
+    report.lacks_consent = composer.is_advertising && mailing.selected_consent().is_empty();
     report.key_column = Some(key_names(composer).join(", ")).filter(|names| !names.is_empty());
 
     let counted = BTreeSet::from_iter(plan.in_file.values().map(|row| row.row));

@@ -5,7 +5,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::base::clock::{self, DAY_MS};
-use crate::ingest::render;
 use crate::lists::options::key::RowKey;
 use crate::lists::plan::{Checked, Plan, left_out};
 use crate::lists::report::outlook::{EarlierList, Outlook, Waiting};
@@ -17,7 +16,7 @@ use crate::model::message::{Class, Message};
 use crate::operations::opt_outs::verdict;
 use crate::operations::{Operator, Refusal};
 use crate::policy::Policy;
-use crate::spreadsheet::meaning::{Basis, Meaning, Objection};
+use crate::spreadsheet::meaning::{Basis, Objection};
 use crate::spreadsheet::table::Row;
 use crate::store::outbox::batches::Definition;
 
@@ -28,7 +27,8 @@ const NAMED_MAX: usize = 200;
 const DELAY_MAX_MS: i64 = 7 * DAY_MS;
 
 pub(crate) fn outlook(plan: &Plan<'_>, operator: &Operator) -> Result<Outlook, Refusal> {
-    let first = plan.to_send().chain(plan.to_change()).next();
+    let first = plan.new_texts().next();
+    let with_common_time = first.filter(|_| plan.composer.row_times.is_none());
     let (refused_texts, refused_advertising) = count_refusals(plan, operator);
 
     Ok(Outlook {
@@ -36,9 +36,8 @@ pub(crate) fn outlook(plan: &Plan<'_>, operator: &Operator) -> Result<Outlook, R
         refused_advertising,
         refused_texts,
         has_refusals: plan.objections.has_refusals(),
-        overruled_column: overruled_column(plan),
         sends_ms: send_times_ms(plan),
-        waits_until_ms: first.and_then(|row| common_wait_ms(plan, row)),
+        waits_until_ms: with_common_time.and_then(|row| wait_ms(plan, row)),
         ends_with_day: first.is_some_and(|row| ends_with_day(plan, row)),
         earlier: earlier_list(plan, operator)?,
         opted_out: opted_out_rows(plan),
@@ -46,76 +45,27 @@ pub(crate) fn outlook(plan: &Plan<'_>, operator: &Operator) -> Result<Outlook, R
     })
 }
 
-/// The columns with a condition or ignored, in which a refusal need not stop its row.
-struct Overruled<'a>(Vec<(u32, Meaning<'a>)>);
-
-impl<'a> Overruled<'a> {
-    fn new(plan: &Plan<'a>, columns: impl Iterator<Item = u32>) -> Self {
-        let mailing = &plan.composer.mailing;
-        Self(
-            columns
-                .map(|one| (one, mailing.meaning(one, false)))
-                .collect(),
-        )
-    }
-
-    /// The row's weightiest plain refusal, with its column.
-    fn refusal(&self, row: &Row<'_>) -> Option<(Objection, u32)> {
-        let refusals = self.0.iter().filter_map(|(column, meaning)| {
-            let text = row.text_in(*column)?;
-            let objection = meaning.objection(text)?;
-            let is_plain = objection.is_refusal() && meaning.basis(text) == Basis::Fact;
-            is_plain.then_some((objection, *column))
-        });
-        refusals.min()
-    }
-}
-
-/// An advertisement may pass no plain refusal in any row of its numbers, by a tick or by ignoring
-/// the column. Only a second column about app pushes or KakaoTalk is the sender's choice.
-fn overruled_column(plan: &Plan<'_>) -> Option<String> {
-    let composer = plan.composer;
-    if !composer.is_advertising {
-        return None;
-    }
-
-    let mailing = &composer.mailing;
-    let has_consent = mailing.selects_consent();
-    let columns = mailing.filter.columns().chain(mailing.ignored_columns());
-    let columns =
-        columns.filter(|one| !(has_consent && mailing.meaning(*one, false).is_about_apps()));
-    let overruled = Overruled::new(plan, columns);
-    if overruled.0.is_empty() {
-        return None;
-    }
-
-    let going = plan.going_rows();
-    let numbers = plan.in_file.values().filter(|row| going.contains(&row.row));
-    let numbers = BTreeSet::from_iter(numbers.map(|row| row.key.number()));
-    let mut rows = mailing.rows().chain(mailing.sheet().hidden_rows());
-    rows.find_map(|row| {
-        let (_, column) = overruled.refusal(&row)?;
-        let is_ticked = mailing.filter.asks_for(column, row.text_in(column)?)
-            && mailing.filter.excludes(&row).is_none();
-        let is_reached = is_ticked || numbers.contains(&composer.key_of(&row)?.number());
-        is_reached.then(|| mailing.name_of(column))
-    })
-}
-
 /// How many of the new messages go to customers who have refused all texts, and how many to those
 /// who have refused advertising.
 fn count_refusals(plan: &Plan<'_>, operator: &Operator) -> (usize, usize) {
     let mailing = &plan.composer.mailing;
-    let overruled = Overruled::new(
-        plan,
-        mailing.ignored_columns().chain(mailing.filter.columns()),
-    );
+    // Only in these columns can a plain refusal have failed to stop its row.
+    let overruled = mailing.ignored_columns().chain(mailing.filter.columns());
+    let overruled = Vec::from_iter(overruled.map(|one| (one, mailing.meaning(one, false))));
+    let weightiest_refusal = |row: Row<'_>| {
+        let refusals = overruled.iter().filter_map(|(column, meaning)| {
+            let text = row.text_in(*column)?;
+            let objection = meaning.objection(text)?;
+            (objection.is_refusal() && meaning.basis(text) == Basis::Fact).then_some(objection)
+        });
+        refusals.min()
+    };
 
     let (mut texts, mut advertising) = (0, 0);
     let mut others = Vec::new();
     for row in plan.to_send() {
-        match overruled.refusal(&plan.row(row.row)) {
-            Some((Objection::Refusal, _)) => texts += 1,
+        match weightiest_refusal(plan.row(row.row)) {
+            Some(Objection::Refusal) => texts += 1,
             Some(_) => advertising += 1,
             None if plan.objections.plainly_refuses(row.row) => advertising += 1,
             None => others.push(row.row),
@@ -141,7 +91,7 @@ fn count_refusals(plan: &Plan<'_>, operator: &Operator) -> (usize, usize) {
 
 fn send_times_ms(plan: &Plan<'_>) -> Option<(i64, i64)> {
     let going = || {
-        let rows = plan.to_send().chain(plan.to_change());
+        let rows = plan.new_texts();
         rows.filter(|row| !row.is_opted_out && !plan.is_held_afterwards(row))
     };
     let first = going().min_by_key(|row| plan.due_ms(row))?;
@@ -151,17 +101,8 @@ fn send_times_ms(plan: &Plan<'_>) -> Option<(i64, i64)> {
     Some((time_ms(first), time_ms(last)))
 }
 
-fn common_wait_ms(plan: &Plan<'_>, row: &Checked) -> Option<i64> {
-    if plan.composer.row_times.is_some() {
-        return None;
-    }
-    wait_ms(plan, row)
-}
-
 fn wait_ms(plan: &Plan<'_>, row: &Checked) -> Option<i64> {
-    let mut input = plan.message(row.row);
-    let outgoing = render::predict(plan.settings, &mut input).apply(input);
-    Policy::new(plan.settings).opens_at(&outgoing, plan.due_ms(row))
+    Policy::new(plan.settings).opens_at(&plan.outgoing(row.row), plan.due_ms(row))
 }
 
 fn ends_with_day(plan: &Plan<'_>, row: &Checked) -> bool {
@@ -206,7 +147,7 @@ fn waiting_rows(plan: &Plan<'_>) -> BTreeMap<u32, Waiting> {
 
     let going = plan.going_rows();
     let mailing = &plan.composer.mailing;
-    let rows = mailing.rows().chain(mailing.sheet().hidden_rows());
+    let rows = mailing.all_rows();
     let mut waiting = BTreeMap::new();
     for row in rows.filter(|row| listed.contains(&row.number)) {
         let found = match own_keys.get(&row.number) {
@@ -226,7 +167,7 @@ fn rowless_messages(plan: &Plan<'_>, row: &Row<'_>) -> Vec<RowKey> {
         return Vec::new();
     };
 
-    let at = plan.composer.appointment(row).map(|(_, own)| own.at);
+    let at = plan.composer.appointment_time(row);
     let person = plan.composer.person(row);
     let may_be_its = |key: RowKey, known: &Known| {
         !plan.composer.has_appointments()
@@ -248,7 +189,7 @@ fn is_served_by_other_row(plan: &Plan<'_>, row: &Row<'_>, going: &BTreeSet<u32>)
         return false;
     };
 
-    let at = plan.composer.appointment(row).map(|(_, own)| own.at);
+    let at = plan.composer.appointment_time(row);
     let person = plan.composer.person(row);
     let is_same_customer = |other: &Checked| {
         other.appointment.is_none_or(|theirs| {

@@ -115,7 +115,7 @@ pub(crate) fn dropped_condition(plan: &Plan<'_>, earlier: &Written) -> Option<Re
 
     let mailing = &plan.composer.mailing;
     let is_dropped = |name: &&String| match mailing.column(name) {
-        Ok(column) => mailing.filter.columns().all(|used| used != column),
+        Ok(column) => !mailing.filter.tests(column),
         Err(_) => plan.update.is_some(),
     };
     let name = earlier.filtered.iter().find(is_dropped)?;
@@ -146,13 +146,7 @@ fn send_time_ms(plan: &Plan<'_>) -> i64 {
 
 fn hidden_columns(plan: &Plan<'_>) -> Option<Remark> {
     let mailing = &plan.composer.mailing;
-    let is_hidden = |column: &&u32| {
-        mailing
-            .sheet()
-            .hidden_columns
-            .iter()
-            .any(|range| range.contains(column))
-    };
+    let is_hidden = |column: &&u32| mailing.sheet().hides_column(**column);
     let name = mailing.describe(*plan.composer.used.iter().find(is_hidden)?);
 
     Some(remark!(
@@ -198,8 +192,7 @@ fn hidden_rows(plan: &Plan<'_>) -> Option<Remark> {
 /// upload may have reminded it.
 fn past_deadline(plan: &Plan<'_>) -> Option<Remark> {
     let late = || {
-        plan.to_send()
-            .chain(plan.to_change())
+        plan.new_texts()
             .filter(|row| row.timing.has_expired(plan.now_ms))
     };
     let row = late().map(|row| row.row).min()?;
@@ -273,16 +266,9 @@ fn other_time(plan: &Plan<'_>) -> Option<Remark> {
 }
 
 fn unfilled_placeholder(plan: &Plan<'_>) -> Option<Remark> {
-    let texts = plan
-        .report
-        .samples
-        .first()?
-        .texts
-        .iter()
-        .flat_map(|text| text.subject.iter().chain([&text.text]));
-    texts
-        .into_iter()
-        .find_map(|text| foreign_placeholder(text, |_| false))
+    let texts = plan.report.samples.first()?.texts.iter();
+    let mut texts = texts.flat_map(|text| text.subject.iter().chain([&text.text]));
+    texts.find_map(|text| foreign_placeholder(text))
 }
 
 fn on_hold(plan: &Plan<'_>) -> Option<Remark> {
@@ -306,7 +292,7 @@ fn on_hold(plan: &Plan<'_>) -> Option<Remark> {
 /// The notes on the Kakao template. One row is enough, because all have the same template and
 /// destination.
 fn kakao_notes(plan: &Plan<'_>) -> Vec<Remark> {
-    let Some(row) = plan.to_send().chain(plan.to_change()).next() else {
+    let Some(row) = plan.new_texts().next() else {
         return Vec::new();
     };
 
@@ -318,8 +304,7 @@ fn kakao_notes(plan: &Plan<'_>) -> Vec<Remark> {
 /// Warns if the sending rules would delay or skip a sample row, preferably an advertising one.
 fn policy(plan: &Plan<'_>) -> Option<Remark> {
     let row = plan
-        .to_send()
-        .chain(plan.to_change())
+        .new_texts()
         .max_by_key(|row| row.class == Class::Advertising)?;
 
     let not_before_ms = if plan.composer.row_times.is_some() {
@@ -362,8 +347,8 @@ pub(crate) fn nothing_to_update(name: &str) -> Remark {
 }
 
 /// Warns of what looks like a placeholder in another tool's notation. It may be a coupon's code.
-pub(crate) fn foreign_placeholder(text: &str, is_heading: impl Fn(&str) -> bool) -> Option<Remark> {
-    let Placeholder { written, name, .. } = *text::placeholders(text, is_heading).first()?;
+pub(crate) fn foreign_placeholder(text: &str) -> Option<Remark> {
+    let Placeholder { written, name, .. } = *text::placeholders(text, |_| false).first()?;
     Some(remark!(
         remark_code::NOT_A_PLACEHOLDER,
         "{written} will be sent as it is written. To insert a column, write #{{{name}}}",

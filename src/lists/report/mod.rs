@@ -165,7 +165,7 @@ pub(crate) struct Overlap {
     pub(crate) moved_rows: Vec<u32>,
     /// It has reminders of some of these appointments on the same days, so this may be its sheet.
     pub(crate) is_twin: bool,
-    /// Messages that an update removes or moves, and whose rows it has left out because this list
+    /// Messages that an update removes, moves or rewords, and whose rows it has left out because this list
     /// had them.
     pub(crate) uncovered: u32,
 }

@@ -16,9 +16,6 @@ pub(crate) struct Outlook {
     pub(crate) refused_texts: usize,
     /// Some row gets no message because it plainly refuses.
     pub(crate) has_refusals: bool,
-    /// A column whose plain refusals this advertisement would overrule, which the page does not allow.
-    #[serde(skip)]
-    pub(crate) overruled_column: Option<String>,
     /// When the first and the last of the new and changed messages go. `None` if none of them does.
     pub(crate) sends_ms: Option<(i64, i64)>,
     /// When the advertising hours begin, if the list has one send time, and that is outside them.

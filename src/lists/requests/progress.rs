@@ -116,8 +116,8 @@ pub(crate) struct Progress {
     pub(crate) reasons: BTreeMap<String, u32>,
     /// Rows that were skipped as invalid, and appointments that were listed instead of reminded.
     pub(crate) left_out: Vec<LeftOutRow>,
-    /// Rows were left to another list, whose messages for them were cancelled. They get one only if
-    /// this list is uploaded again.
+    /// Rows were left to another list, whose messages for them were cancelled or reworded. They get
+    /// one only if this list is uploaded again.
     #[serde(default)]
     pub(crate) is_uncovered: bool,
     /// The note of the operator's hold, while the whole list is on hold.

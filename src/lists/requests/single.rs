@@ -83,7 +83,7 @@ impl SingleMessage {
             .as_deref()
             .map(|text| schedule::parse(text, &settings.agent.timezone))
             .transpose()?;
-        require_upcoming(at, operator)?;
+        schedule::require_upcoming(at, &settings.agent.timezone)?;
 
         let (new, number) = self.compose(operator, at)?;
         let mut input = new.to_message(now_ms).map_err(Refusal::from)?;
@@ -128,7 +128,7 @@ impl SingleMessage {
         }
         let placeholder = texts
             .iter()
-            .find_map(|text| foreign_placeholder(&text.text, |_| false));
+            .find_map(|text| foreign_placeholder(&text.text));
         warnings.extend(placeholder);
         if typed_break::is_in_payload(&outgoing.payload) {
             warnings.push(remark!(
@@ -166,7 +166,7 @@ impl SingleMessage {
             )));
         }
 
-        require_upcoming(not_before_ms, operator)?;
+        schedule::require_upcoming(not_before_ms, &operator.settings.agent.timezone)?;
 
         let form_id = self.form_id.clone();
         operator.write(move |turn| turn.mark_sent_by_hand(&form_id))?;
@@ -290,18 +290,4 @@ impl SingleMessage {
         }
         Ok((new, number))
     }
-}
-
-fn require_upcoming(not_before_ms: Option<i64>, operator: &Operator) -> Result<(), Remark> {
-    let Some(time_ms) = not_before_ms.filter(|ms| schedule::has_passed(*ms, clock::wall_ms()))
-    else {
-        return Ok(());
-    };
-
-    let time = format::date_and_time(time_ms, &operator.settings.agent.timezone);
-    Err(remark!(
-        "TIME_PASSED",
-        "the send time, {time}, has passed. Give a new date and time, or leave it out to send the message now",
-        "발송 시각({time})이 지났습니다. 날짜와 시각을 새로 적거나, 바로 보내려면 비워 주세요"
-    ))
 }

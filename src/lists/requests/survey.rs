@@ -20,9 +20,9 @@ use crate::operations::upload_lock::UPLOAD;
 use crate::operations::{Operator, Refusal};
 use crate::spreadsheet::list::mailing::Mailing;
 use crate::spreadsheet::list::statuses;
-use crate::spreadsheet::meaning::cell::{is_booked, is_refusal};
+use crate::spreadsheet::meaning::cell::{is_booked, is_refusal, refuses_in_words};
 use crate::spreadsheet::meaning::heading::is_no_appointment;
-use crate::spreadsheet::meaning::{Meaning, Objection, Topic, fold};
+use crate::spreadsheet::meaning::{Meaning, Topic, fold};
 use crate::spreadsheet::table::Row;
 use crate::store::inbox::lists::sheet_rows;
 use crate::store::outbox::OWN;
@@ -49,7 +49,7 @@ pub(crate) struct Survey {
     pub(crate) time_columns: Option<Vec<String>>,
     /// A column of upcoming dates, and one of their times.
     pub(crate) proposed_time_columns: Vec<String>,
-    /// The chosen column of the consent to advertising, or else one that plainly has it.
+    /// The chosen column of the consent to advertising, or else one whose heading says that it is.
     pub(crate) consent_column: Option<String>,
 }
 
@@ -65,6 +65,8 @@ pub(crate) struct Column {
     #[serde(skip)]
     objections: Vec<String>,
     pub(crate) is_consent: bool,
+    /// Its heading does not say what yes and no mean.
+    pub(crate) is_unclear: bool,
     /// Only for consent: how many rows have something in it, and how many have nothing.
     pub(crate) filled: u32,
     pub(crate) empty: u32,
@@ -92,8 +94,9 @@ impl ListOptions {
 
         let agent = &operator.settings.agent;
         let all = read_sheets(file, agent.region)?;
-        let (mailing, sheets, is_certain) =
+        let (mut mailing, sheets, is_certain) =
             Mailing::to_survey(&all, &self.choices(), agent.region)?;
+        mailing.is_advertising = self.advertising;
         let name = |column: u32| mailing.unique_name(column);
 
         let chosen = RowTimes::columns(self, &mailing)
@@ -109,10 +112,11 @@ impl ListOptions {
         let mut values = statuses::of(&mailing, &used, |row| {
             row.cell_in(mailing.phone_column).is_some()
         });
-        let consent = mailing.consent_columns(true);
-        let about_texts = Vec::from_iter(mailing.columns_about_texts());
+        let undecided = mailing.undecided_columns(false);
 
-        let times = RowTimes::of_appointments(time_columns, &mailing, agent);
+        let times = (!time_columns.is_empty()).then(|| {
+            RowTimes::of_appointments(time_columns, mailing.rows(), self.date_order, agent)
+        });
         let is_upcoming = |row: &Row<'_>| times.as_ref().is_none_or(|times| times.is_upcoming(row));
         let upcoming = mailing.rows_with_phone().filter(is_upcoming);
         let upcoming = Vec::from_iter(upcoming.take(SAMPLE_ROWS));
@@ -136,17 +140,18 @@ impl ListOptions {
             let values = values.remove(index).unwrap_or_default();
             let meaning = mailing.meaning(*index, false);
             let texts = || values.iter().map(|(value, _)| value);
-            let objections = texts().filter(|value| meaning.objection(value).is_some());
-            let objections = Vec::from_iter(objections.cloned());
-
-            // A vague heading, such as `Newsletter`, is about consent once a row says no under it.
-            let refuses = |value: &String| {
-                meaning
-                    .objection(value)
-                    .is_some_and(|one| one != Objection::Void)
+            // A proposed tick would be the answer that advertising needs from a person.
+            let is_status = mailing.topic(*index) == Topic::Status;
+            let objects = |value: &&String| {
+                meaning.objection(value).is_some() || is_status && refuses_in_words(value)
             };
-            let asks = about_texts.contains(index) || texts().any(|value| meaning.grants(value));
-            let is_consent = consent.contains(index) || asks && texts().any(refuses);
+            let objections = Vec::from_iter(texts().filter(objects).cloned());
+
+            // A vague heading, such as `Newsletter`, is about consent once a row answers under it.
+            let has_answers = is_status || texts().any(|value| meaning.is_yes_or_no(value));
+            let is_consent = undecided.contains(index)
+                || meaning.plainly_asks() && has_answers
+                || meaning.asks && objections.iter().any(|value| !meaning.is_void(value));
             let (mut filled, mut empty) = (0, 0);
             if is_consent {
                 for row in mailing.rows_with_phone() {
@@ -163,6 +168,7 @@ impl ListOptions {
                 values: values.into_iter().map(ValueCount::from).collect(),
                 objections,
                 is_consent,
+                is_unclear: !meaning.is_known,
                 filled,
                 empty,
                 topic: if meaning.is_irrelevant {
@@ -176,12 +182,11 @@ impl ListOptions {
 
         let columns = Vec::from_iter(shown.iter().map(column));
 
-        // A column of answers comes before one of dates, and one about advertising before the others.
+        // A column of answers comes before one of dates.
         let recognised = shown.iter().zip(&columns).filter_map(|(index, column)| {
             let meaning = mailing.meaning(*index, false);
-            let is_plain = column.is_consent && meaning.plainly_asks() && !meaning.is_about_apps();
-            let rank = (column.values.is_empty(), !meaning.is_about_advertising);
-            is_plain.then_some((rank, *index))
+            let is_plain = column.is_consent && meaning.binds() && meaning.is_about_advertising;
+            is_plain.then_some((column.values.is_empty(), *index))
         });
         let stated = self
             .consent
@@ -193,7 +198,7 @@ impl ListOptions {
             sheet: mailing.sheet().name.clone(),
             columns,
             consent_column: consent_column.map(name),
-            total: mailing.rows().chain(mailing.sheet().hidden_rows()).count(),
+            total: mailing.all_rows().count(),
             rows: rows.take(ROWS_MAX).map(|(_, row)| cells(row)).collect(),
             phone_column: is_certain.then(|| name(mailing.phone_column)),
             time_columns: chosen.map(|columns| columns.into_iter().map(name).collect()),
@@ -276,9 +281,11 @@ impl Survey {
             let (mailing, ..) = Mailing::to_survey(&sheets, &options.choices(), agent.region)?;
             let columns = RowTimes::columns(&options, &mailing)
                 .unwrap_or_else(|_| RowTimes::propose(&mailing, agent));
-            let Some(times) = RowTimes::of_appointments(&columns, &mailing, agent) else {
+            if columns.is_empty() {
                 continue;
-            };
+            }
+            let times =
+                RowTimes::of_appointments(&columns, mailing.rows(), options.date_order, agent);
 
             // A past row that the list has never had says nothing.
             let secret = batch.digest_key();

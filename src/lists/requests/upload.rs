@@ -9,7 +9,7 @@ use std::sync::PoisonError;
 
 use serde::{Deserialize, Serialize};
 
-use crate::base::text::remark::{Remark, remark};
+use crate::base::text::remark::{Remark, Remedy, remark};
 use crate::base::{clock, kill};
 use crate::lists::apply::queue;
 use crate::lists::options::ListOptions;
@@ -28,6 +28,7 @@ use crate::lists::preview::warnings::{self, dropped_condition, warnings};
 use crate::lists::preview::{confirmation, describe};
 use crate::lists::report::ListReport;
 use crate::lists::row::compose::{self, Composer};
+use crate::lists::row::remark::RowRemark;
 use crate::lists::stored::identity::{Batch, is_too_old, too_old};
 use crate::lists::stored::{erased_conditions, memory};
 use crate::model::message::Class;
@@ -39,7 +40,7 @@ use crate::operations::upload_lock::{SENDING_IN_BULK, UPLOAD, Writing};
 use crate::operations::{Operator, Refusal, Request};
 use crate::spreadsheet::list::mailing::Mailing;
 use crate::spreadsheet::table::{Sheet, UNKNOWN_ENCODING, exact, shown};
-use crate::store::inbox::problems::uncovered;
+use crate::store::inbox::problems::uncovered::Cause;
 use crate::store::inbox::rules::names::Names;
 
 /// Checks a list without queueing anything.
@@ -50,7 +51,7 @@ pub(crate) struct PreviewList {
     pub(crate) options: ListOptions,
 }
 
-/// A preview for a person at a terminal, who can say whether the text is a notice.
+/// A preview for a person at a terminal, who can answer a question.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct PreviewOrAsk(pub(crate) PreviewList);
 
@@ -59,6 +60,9 @@ pub(crate) enum Previewed {
     Report(Box<ListReport>),
     /// Why the upload depends on whether the text is a notice.
     NeedsClass(String),
+    NeedsDateOrder,
+    /// A [`Remedy::Values`], with the error that it ends.
+    NeedsValues(Remedy, String),
 }
 
 /// Queues the new rows of a previewed list. Repeating it is safe.
@@ -92,6 +96,17 @@ impl Request for PreviewOrAsk {
                 if remark.code == remark_code::NEEDS_CLASS =>
             {
                 Ok(Previewed::NeedsClass(explain(&remark)))
+            }
+            Err(ListError::Input(ref remark))
+                if let Some(remedy @ Remedy::Values { .. }) = &remark.remedy =>
+            {
+                Ok(Previewed::NeedsValues(remedy.clone(), explain(remark)))
+            }
+            Ok(report)
+                if options.date_order.is_none()
+                    && report.problems.iter().any(RowRemark::needs_date_order) =>
+            {
+                Ok(Previewed::NeedsDateOrder)
             }
             report => Ok(Previewed::Report(Box::new(report?))),
         }
@@ -259,10 +274,13 @@ impl ListOptions {
             plan.report.queued = Some(queue(operator, &mut plan, &batch, who)?);
             // The list is queued, whether or not an earlier refusal can be ended.
             let _ = operator.accept_unused(self.key());
-            // The rows that were left to a cancelled list may be in another part of this one, or invalid.
+            // The rows that were left to another list may be in another part of this one, or invalid.
             let is_whole = self.update || plan.missing().next().is_none();
             if plan.claims.repeats.has_freed || is_whole && plan.report.invalid == 0 {
-                let _ = operator.accept_unused(uncovered::key(&self.key()));
+                let _ = operator.accept_unused(Cause::Cancelled.key(&self.key()));
+                if !self.is_job {
+                    let _ = operator.accept_unused(Cause::Reworded.key(&self.key()));
+                }
             }
         }
 

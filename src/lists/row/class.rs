@@ -9,6 +9,7 @@ use super::compose::Composer;
 use crate::base::text::remark::{Remark, Remedy, remark};
 use crate::lists::options::ListOptions;
 use crate::model::remark_code;
+use crate::spreadsheet::meaning::on_one_line;
 use crate::store::outbox::batches::Definition;
 
 pub(super) fn check(
@@ -20,10 +21,10 @@ pub(super) fn check(
         return Err(is_no_notice(options, batch));
     }
 
-    // In a running list, a new value must cost only its own row, or the update would cancel nothing.
-    // So only a heading refuses such a file.
-    let is_running = batch.revision > 0 && (options.update || options.is_job);
-    check_consent_columns(composer, is_running)?;
+    if !options.is_trial {
+        let is_running = batch.revision > 0 && (options.update || options.is_job);
+        check_consent_columns(composer, is_running)?;
+    }
     check_selection(composer, options)
 }
 
@@ -51,7 +52,7 @@ fn check_consent_columns(composer: &Composer<'_>, is_running: bool) -> Result<()
     let meaning = |column: &u32| mailing.meaning(*column, false);
     let is_reminder = composer.quotes_appointment() && !composer.is_advertising;
 
-    let mut columns = mailing.consent_columns(!is_running);
+    let mut columns = mailing.undecided_columns(is_running);
     columns.retain(|column| {
         let is_needless = is_reminder && meaning(column).is_about_advertising
             || composer.notice.is_some() && meaning(column).is_only_about_advertising();
@@ -70,44 +71,48 @@ fn check_consent_columns(composer: &Composer<'_>, is_running: bool) -> Result<()
         ));
     }
 
-    // A further consent that all selected customers have given changes nothing. If one withdraws it
-    // later, that row objects.
-    if !columns.is_empty() && mailing.selects_consent() {
-        columns.retain(|column| {
-            meaning(column).is_stated() || !mailing.has_only_answers(*column, is_running)
-        });
-    }
-
-    let Some(column) = columns.first() else {
+    let Some((column, others)) = columns.split_first() else {
         return Ok(());
     };
     let (name, title) = (mailing.describe(*column), mailing.name_of(*column));
-    let others = Vec::from_iter(
-        columns[1..]
-            .iter()
-            .take(5)
-            .map(|other| mailing.describe(*other)),
-    )
-    .join(", ");
-    let also = match others.as_str() {
-        "" => String::new(),
-        _ => format!(". These columns need a decision too: {others}"),
+    let also = match others {
+        [] => String::new(),
+        _ => format!(
+            ". These columns need a decision too: {}",
+            mailing.describe_all(others)
+        ),
     };
-    let is_binding = mailing.plainly_has_consent(*column)
-        && !(meaning(column).is_about_apps() && mailing.selects_consent());
-    Err(if composer.is_advertising && is_binding {
+    if !composer.is_advertising {
+        return Err(remark!(
+            remark_code::CONSENT_COLUMN,
+            "column {name} looks like a consent column. Select the values of {title} to send, or ignore the column{also}",
+            "{name} 열은 수신 동의 여부로 보입니다. ‘{title}’에서 보낼 값을 고르거나, 이 열과 상관없이 보내기를 선택해 주세요"
+        ).offering(Remedy::IgnoreColumn));
+    }
+
+    let may_ignore = !meaning(column).binds() && !meaning(column).is_stated;
+    let remark = if may_ignore {
+        remark!(
+            remark_code::CONSENT_COLUMN,
+            "column {name} may say who has agreed to advertising. Select the values of {title} that give consent, or ignore the column if it is about something else{also}",
+            "{name} 열은 광고 수신 동의 여부일 수 있습니다. ‘{title}’에서 동의한 값을 고르거나, 다른 뜻의 열이라면 이 열과 상관없이 보내기를 선택해 주세요"
+        )
+    } else {
         remark!(
             remark_code::CONSENT_COLUMN,
             "column {name} looks like a consent column. Select the values of {title} that give consent{also}",
             "{name} 열은 수신 동의 여부로 보입니다. ‘{title}’에서 동의한 값을 골라 주세요"
         )
-    } else {
-        remark!(
-            remark_code::CONSENT_COLUMN,
-            "column {name} looks like a consent column. Select the values of {title} to send, or ignore the column{also}",
-            "{name} 열은 수신 동의 여부로 보입니다. ‘{title}’에서 보낼 값을 고르거나, 이 열과 상관없이 보내기를 선택해 주세요"
-        ).offering(Remedy::IgnoreColumn)
-    })
+    };
+    Err(remark.offering(Remedy::Values {
+        column: mailing.unique_name(*column),
+        values: mailing
+            .selected_cells(*column)
+            .into_iter()
+            .map(on_one_line)
+            .collect(),
+        may_ignore,
+    }))
 }
 
 /// Refuses a list that selects its customers by their consent to advertising, and would reach them

@@ -71,7 +71,7 @@ pub(crate) struct Composer<'a> {
 
 impl<'a> Composer<'a> {
     pub(crate) fn new(
-        mailing: Mailing<'a>,
+        mut mailing: Mailing<'a>,
         options: &ListOptions,
         batch: &Definition,
         times: Common,
@@ -138,6 +138,7 @@ impl<'a> Composer<'a> {
             .filter(|_| expires.is_none_or(|text| text != NO_DEADLINE));
 
         let is_advertising = class == Class::Advertising || text::is_advertising(&template);
+        mailing.is_advertising = is_advertising;
         let content = serde_json::json!(template.content).to_string();
         let notice = Some(mark::name_digest(&batch.digest_key(), &content))
             .filter(|text| !is_advertising && (options.notice || batch.notice == Some(*text)));
@@ -167,7 +168,11 @@ impl<'a> Composer<'a> {
     }
 
     pub(crate) fn quotes(&self, column: u32) -> bool {
-        self.variables.iter().any(|(_, quoted)| *quoted == column)
+        self.quoted_columns().any(|quoted| quoted == column)
+    }
+
+    pub(crate) fn quoted_columns(&self) -> impl Iterator<Item = u32> {
+        self.variables.iter().map(|(_, column)| *column)
     }
 
     /// Whether a used cell or the customer's name is struck through.
@@ -199,23 +204,17 @@ impl<'a> Composer<'a> {
 
     /// What a column is used for.
     pub(crate) fn roles(&self, column: u32) -> Vec<&'static str> {
-        let is_variable = self.quotes(column);
-        let is_filter = self.mailing.filter.columns().any(|used| used == column);
-
-        let mut roles = Vec::new();
-        for (role, applies) in [
+        let all = [
             ("recipient", column == self.mailing.phone_column),
-            ("variable", is_variable),
+            ("variable", self.quotes(column)),
             ("time", self.is_time(column)),
             ("key", self.key_columns.contains(&column)),
-            ("filter", is_filter),
+            ("filter", self.mailing.filter.tests(column)),
             ("name", self.name_columns.contains(&column)),
-        ] {
-            if applies {
-                roles.push(role);
-            }
-        }
+        ];
 
+        let applying = all.into_iter().filter(|(_, applies)| *applies);
+        let mut roles = Vec::from_iter(applying.map(|(role, _)| role));
         if roles.is_empty() {
             roles.push("ignored");
         }
@@ -341,16 +340,6 @@ impl<'a> Composer<'a> {
         values.join("|")
     }
 
-    /// Whether the rows are customers who are selected by their consent, and the text says nothing of
-    /// a booking or an order.
-    pub(super) fn is_only_about_customers(&self) -> bool {
-        let is_name = |(_, column): &(String, u32)| self.name_columns.contains(column);
-        self.row_times.is_none()
-            && self.key_columns.is_empty()
-            && self.variables.iter().all(is_name)
-            && self.mailing.selects_consent()
-    }
-
     /// Whether the text quotes every name column, so that equal texts imply equal names.
     pub(crate) fn shows_name(&self) -> bool {
         self.name_columns.iter().all(|column| self.quotes(*column))
@@ -377,6 +366,10 @@ impl<'a> Composer<'a> {
         Some((timing, appointment?))
     }
 
+    pub(crate) fn appointment_time(&self, row: &Row<'_>) -> Option<DateTime> {
+        self.row_times.as_ref()?.appointment(row)
+    }
+
     fn is_time(&self, column: u32) -> bool {
         self.row_times
             .as_ref()
@@ -389,8 +382,7 @@ impl<'a> Composer<'a> {
     }
 
     pub(super) fn quotes_appointment(&self) -> bool {
-        let mut columns = self.variables.iter().map(|(_, column)| *column);
-        self.has_appointments() && columns.any(|one| self.is_time(one))
+        self.has_appointments() && self.quoted_columns().any(|one| self.is_time(one))
     }
 
     /// Whether the text quotes every cell of the row's time.
@@ -404,10 +396,8 @@ impl<'a> Composer<'a> {
     /// The cells that the text quotes, except the phone number and the time, which can be spelled
     /// in many ways.
     pub(crate) fn other_values(&self, row: &Row<'_>) -> Vec<String> {
-        let columns = self.variables.iter().map(|(_, column)| *column);
-        let columns =
-            columns.filter(|column| *column != self.mailing.phone_column && !self.is_time(*column));
-        columns
+        self.quoted_columns()
+            .filter(|column| *column != self.mailing.phone_column && !self.is_time(*column))
             .map(|column| row.text_in(column).unwrap_or_default().to_owned())
             .collect()
     }
@@ -451,7 +441,7 @@ impl<'a> Composer<'a> {
             return false;
         }
 
-        let time = |row: &Row<'_>| self.appointment(row).map(|(_, appointment)| appointment.at);
+        let time = |row: &Row<'_>| self.appointment_time(row);
 
         let Some(above) = self.mailing.sheet().rows_from(row.number - 1).next() else {
             return false;
@@ -485,11 +475,7 @@ impl<'a> Composer<'a> {
             row.text_in(*column)
                 .is_some_and(|text| normalize::for_unicode(text).contains(character))
         };
-        let column = self
-            .variables
-            .iter()
-            .map(|(_, column)| *column)
-            .find(has_it);
+        let column = self.quoted_columns().find(has_it);
 
         RowRemark {
             column: column.map(|column| self.mailing.describe(column)),
@@ -550,11 +536,10 @@ impl<'a> Composer<'a> {
         let may_hide_objection = |cell: &Cell<'_>| {
             is_unreadable(cell.text)
                 && !self.name_columns.contains(&cell.column)
-                && self.mailing.ignored_columns().all(|one| one != cell.column)
+                && !self.mailing.is_ignored(cell.column)
         };
         for cell in &row.cells {
-            let decides = self.mailing.filter.columns().any(|one| one == cell.column);
-            if (decides || may_hide_objection(cell))
+            if (self.mailing.filter.tests(cell.column) || may_hide_objection(cell))
                 && let Err(remark) = mailing::check_readable(cell)
             {
                 problems.insert(cell.column, remark);

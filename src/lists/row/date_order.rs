@@ -1,9 +1,9 @@
 //! Decides whether the typed dates of a column have the month or the day first.
 //!
-//! The column's unambiguous dates decide, unless they contradict the region's order. Only in the
-//! region US is a date that is still ambiguous then read month first, and only in its usual form, `3/4/2027`, and if no date of the column
-//! contradicts that. A workbook's date cells have their own formats, and say nothing about a date
-//! that is typed as text.
+//! The sender's word decides, or else the column's unambiguous dates, unless one of those contradicts
+//! the stated order or the region's. Only in the region US is a date that is still ambiguous then read
+//! month first, and only in its usual form, `3/4/2027`. A workbook's date cells have their own formats,
+//! and say nothing about a date that is typed as text.
 
 use jiff::ToSpan;
 use jiff::ZonedDateTime;
@@ -11,7 +11,7 @@ use jiff::civil::{Date, Time};
 
 use crate::base::text::normalize;
 use crate::base::text::pattern::is_match;
-use crate::base::text::remark::{Remark, remark};
+use crate::base::text::remark::{Remark, Remedy, remark};
 use crate::base::text::time::{self, DateOrder, TimeError};
 use crate::model::recipient::Region;
 use crate::model::remark_code;
@@ -31,9 +31,9 @@ pub(crate) struct ColumnOrder {
     order: Option<DateOrder>,
     /// Some dates are read month first because of the region alone.
     assumes_month: bool,
-    /// The first row whose date has the opposite of the region's order. It may be a typo, so it
+    /// The first row whose date has the opposite of the expected order. It may be a typo, so it
     /// decides nothing.
-    pub(crate) contradicting_row: Option<u32>,
+    contradicting_row: Option<u32>,
     /// In a date with a two-digit year.
     is_year_first: bool,
     /// The column has several values, and all are midnight in UTC, as some programs export dates.
@@ -44,32 +44,34 @@ impl ColumnOrder {
     pub(crate) fn of<'a>(
         rows: impl Iterator<Item = Row<'a>>,
         column: u32,
+        stated: Option<DateOrder>,
         region: Region,
         now: &ZonedDateTime,
     ) -> Self {
         let is_year_first = region == Region::KOREA;
         let typed = Vec::from_iter(rows.filter_map(|row| {
             let cell = row.cell_in(column).filter(|cell| cell.time.is_none())?;
-            let text = mailing::without_text_mark(cell.text);
+            let text = time::without_last_day(mailing::without_text_mark(cell.text), now);
             Some((row.number, time::with_full_year(text, is_year_first)))
         }));
         let texts = || typed.iter().map(|(_, text)| &**text);
-        let order = DateOrder::of_column(texts());
 
         let is_us = region.as_str() == "US";
-        let is_contradicted = match order {
-            Some(DateOrder::MonthFirst) => !MONTH_BEFORE_DAY.contains(&region.as_str()),
-            Some(DateOrder::DayFirst) => is_us,
-            None => false,
+        let expected = match stated {
+            None if is_us => Some(DateOrder::MonthFirst),
+            None if !MONTH_BEFORE_DAY.contains(&region.as_str()) => Some(DateOrder::DayFirst),
+            stated => stated,
         };
-        let contradicting = typed
-            .iter()
-            .find(|(_, text)| is_contradicted && DateOrder::of_cell(text).is_some());
+        let contradicts = |text| {
+            expected.is_some_and(|one| DateOrder::of_cell(text).is_some_and(|other| one != other))
+        };
+        let contradicting = typed.iter().find(|(_, text)| contradicts(text));
+        let order = stated.or_else(|| DateOrder::of_column(texts()));
 
         // A repeated heading or a placeholder is no value.
         let values = || texts().filter(|text| text.starts_with(|c: char| c.is_ascii_digit()));
         Self {
-            order: order.filter(|_| !is_contradicted),
+            order: order.filter(|_| contradicting.is_none()),
             assumes_month: is_us
                 && order.is_none()
                 && texts().any(|text| needs_assumption(text, now))
@@ -88,6 +90,7 @@ impl ColumnOrder {
         time: Option<&str>,
         now: &ZonedDateTime,
     ) -> Result<(Date, Option<Time>), TimeError> {
+        let text = time::without_last_day(text, now);
         let full = time::with_full_year(text, self.is_year_first);
         let order = if self.assumes_month && needs_assumption(&full, now) {
             Some(DateOrder::MonthFirst)
@@ -110,6 +113,23 @@ impl ColumnOrder {
             return Err(TimeError::FarShortYear);
         }
         Ok((day, time))
+    }
+
+    /// The problem of a date in which either number may be the month.
+    pub(crate) fn question(&self) -> Remark {
+        let remark = match self.contradicting_row {
+            None => remark!(
+                "INVALID_TIME",
+                "the date is ambiguous, as 06/04 can mean 6 April or June 4. Begin it with the year, or say whether the day or the month comes first",
+                "어느 숫자가 월인지 알 수 없습니다. ‘2027-01-05’처럼 적거나, 일과 월 중 어느 쪽이 먼저인지 선택해 주세요"
+            ),
+            Some(row) => remark!(
+                "INVALID_TIME",
+                "the date is ambiguous. Row {row} has day and month in an unexpected order. Correct it if that is a typo, or say whether the day or the month comes first",
+                "어느 숫자가 월인지 알 수 없습니다. {row}행은 월과 일의 순서가 다릅니다. 잘못 적은 것이면 고치고, 아니라면 일과 월 중 어느 쪽이 먼저인지 선택해 주세요"
+            ),
+        };
+        remark.offering(Remedy::DateOrder)
     }
 
     pub(crate) fn warning(&self) -> Option<Remark> {

@@ -3,7 +3,8 @@
 //! message for a fact, and holds it for a guess.
 //!
 //! A cell does not count if its column is ignored, or if a condition asks for its value. In
-//! advertising, a plain refusal counts even then.
+//! advertising, a refusal under a heading that is fully known counts even then, and no condition can
+//! ask for a refusal in words.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
@@ -12,7 +13,8 @@ use super::remark::RowRemark;
 use crate::base::text::remark::{Remark, Remedy, remark};
 use crate::lists::options::key::RowKey;
 use crate::model::remark_code;
-use crate::spreadsheet::meaning::{Basis, Meaning, Objection, Topic};
+use crate::spreadsheet::meaning::cell::refuses_in_words;
+use crate::spreadsheet::meaning::{Basis, Meaning, Objection};
 use crate::spreadsheet::table::Row;
 
 /// Maximum number of different values of a column whose meaning is cached.
@@ -27,6 +29,8 @@ pub(crate) struct Objections {
     guessed: BTreeSet<u32>,
     /// What each row plainly says. That matters to other lists even if it does not stop this one.
     facts: BTreeSet<(u32, Objection)>,
+    /// The rows that refuse texts or advertising, plainly or under a heading that is partly known.
+    possible_refusals: BTreeSet<u32>,
     /// The rows that fail a condition on consent, as with an empty cell.
     without_consent: BTreeSet<u32>,
     /// The numbers that refuse in some row, with that row. Empty among reminders, where relatives
@@ -58,24 +62,24 @@ impl<'a> Column<'a> {
 }
 
 impl Objections {
-    pub(crate) fn find(composer: &Composer<'_>) -> Self {
+    /// A trial only looks for invalid rows, before the consent is chosen.
+    pub(crate) fn find(composer: &Composer<'_>, is_trial: bool) -> Self {
         let mailing = &composer.mailing;
         let is_reminder = composer.has_appointments() && !composer.is_advertising;
         let advertising_counts = !is_reminder && composer.notice.is_none();
-        let is_about_customers = composer.is_only_about_customers();
-        let ignored = Vec::from_iter(mailing.ignored_columns());
 
         let mut columns = BTreeMap::new();
-        for index in mailing.columns() {
-            if index != mailing.phone_column && !ignored.contains(&index) {
-                let meaning = mailing.meaning(index, composer.quotes(index));
+        for index in mailing.columns().filter(|one| *one != mailing.phone_column) {
+            let meaning = mailing.meaning(index, composer.quotes(index));
+            let is_binding = composer.is_advertising && meaning.binds() && !is_trial;
+            if is_binding || !mailing.is_ignored(index) {
                 let cache = HashMap::new();
                 columns.insert(index, Column { meaning, cache });
             }
         }
 
         let mut found = Self::default();
-        for row in mailing.rows().chain(mailing.sheet().hidden_rows()) {
+        for row in mailing.all_rows() {
             let mut objections = Vec::new();
             let mut is_meant_for_cancelled = false;
             for cell in &row.cells {
@@ -85,24 +89,12 @@ impl Objections {
                 else {
                     continue;
                 };
+                let meaning = &columns[&cell.column].meaning;
                 if objection == Objection::NoAdvertising
                     && !advertising_counts
-                    && columns[&cell.column]
-                        .meaning
-                        .refuses_more_than_advertising(cell.text)
+                    && meaning.refuses_more_than_advertising(cell.text)
                 {
                     objection = Objection::Refusal;
-                }
-
-                // A sentence in a customer's memo is about some order, and this text is about none.
-                if objection == Objection::Void
-                    && basis == Basis::Guess
-                    && is_about_customers
-                    && mailing.topic(cell.column) == Topic::Notes
-                    && cell.text.split_whitespace().count() > 3
-                    && !mailing.filter.columns().any(|one| one == cell.column)
-                {
-                    continue;
                 }
 
                 // A condition that leaves a value out confirms that its row is not to be sent.
@@ -115,12 +107,16 @@ impl Objections {
                     found.facts.insert((row.number, objection));
                 }
 
-                // No condition sends an advertisement to a plain refusal.
+                let is_asked_for = mailing.filter.asks_for(cell.column, cell.text);
+                let may_refuse = basis == Basis::Fact || meaning.concerns_texts && !is_asked_for;
+                if objection.is_refusal() && may_refuse {
+                    found.possible_refusals.insert(row.number);
+                }
+
                 let is_binding = composer.is_advertising
                     && objection.is_refusal()
-                    && basis == Basis::Fact
-                    && !columns[&cell.column].meaning.is_about_apps();
-                if mailing.filter.asks_for(cell.column, cell.text) && !is_binding {
+                    && (meaning.binds() || refuses_in_words(cell.text));
+                if is_asked_for && !is_binding {
                     is_meant_for_cancelled |= objection == Objection::Void;
                 } else if advertising_counts || objection != Objection::NoAdvertising {
                     objections.push((objection, cell.column, basis));
@@ -161,7 +157,7 @@ impl Objections {
         }
 
         if composer.has_appointments() && !found.refusing.is_empty() {
-            let rows = mailing.rows().chain(mailing.sheet().hidden_rows());
+            let rows = mailing.all_rows();
             for row in rows.filter(|row| !found.rows.contains_key(&row.number)) {
                 let number = composer.key_of(&row).map(RowKey::number);
                 let refusing = number.and_then(|number| found.refusing.get(&number));
@@ -187,6 +183,11 @@ impl Objections {
         [Objection::Refusal, Objection::NoAdvertising]
             .iter()
             .any(|objection| self.facts.contains(&(row, *objection)))
+    }
+
+    /// Like [`Self::plainly_refuses`], and also by a guess that is enough for a hold.
+    pub(crate) fn may_refuse(&self, row: u32) -> bool {
+        self.possible_refusals.contains(&row)
     }
 
     /// Whether any row is stopped because it refuses.
@@ -226,40 +227,31 @@ impl Objections {
     /// The problem that makes the row invalid.
     pub(crate) fn problem(&self, composer: &Composer<'_>, row: &Row<'_>) -> Option<RowRemark> {
         let (objection, column) = self.rows.get(&row.number)?;
+        let is_plain = composer.is_advertising && self.plainly_refuses(row.number);
         let remark = match objection {
-            _ if objection.is_refusal()
-                && composer.is_advertising
-                && self.plainly_refuses(row.number) =>
-            {
-                remark!(
-                    remark_code::REFUSES,
-                    "the cell says that the customer wants no such messages. Leave such rows out with a condition",
-                    "수신을 거부한 고객으로 적혀 있습니다. 이 값을 보낼 대상에서 빼 주세요"
-                )
-            }
             Objection::NoAdvertising if !composer.is_advertising => remark!(
                 remark_code::REFUSES,
-                "the cell says that the customer wants no advertising. Leave such rows out with a condition, or say that this text is a notice",
+                "the cell says that the customer wants no advertising. Leave out the rows with this value, or say that this text is a notice",
                 "광고 수신을 거부한 고객으로 적혀 있습니다. 이 값을 보낼 대상에서 빼거나, 광고가 아니라면 ‘안내’를 선택해 주세요"
             ).offering(Remedy::Notice),
-            Objection::Refusal => remark!(
+            Objection::Refusal | Objection::NoAdvertising if is_plain => remark!(
                 remark_code::REFUSES,
-                "the cell says that the customer wants no messages. Leave such rows out with a condition, or ignore the column if it means something else",
+                "the cell says that the customer wants no such messages. Leave out the rows with this value",
+                "수신을 거부한 고객으로 적혀 있습니다. 이 값을 보낼 대상에서 빼 주세요"
+            ),
+            Objection::Refusal | Objection::NoAdvertising => remark!(
+                remark_code::REFUSES,
+                "the cell says that the customer wants no such messages. Leave out the rows with this value, or ignore the column if it means something else",
                 "수신을 거부한 고객으로 적혀 있습니다. 이 값을 보낼 대상에서 빼거나, 다른 뜻의 열이라면 이 열과 상관없이 보내기를 선택해 주세요"
-            ).offering(Remedy::IgnoreColumn),
-            Objection::NoAdvertising => remark!(
-                remark_code::REFUSES,
-                "the cell says that the customer wants no advertising. Leave such rows out with a condition, or ignore the column if it means something else",
-                "광고 수신을 거부한 고객으로 적혀 있습니다. 이 값을 보낼 대상에서 빼거나, 다른 뜻의 열이라면 이 열과 상관없이 보내기를 선택해 주세요"
             ).offering(Remedy::IgnoreColumn),
             Objection::Void => remark!(
                 remark_code::MARKED_VOID,
-                "the cell says that the row is cancelled. Leave such rows out with a condition, or select this value if the message is meant for them. If the column means something else, ignore it",
+                "the cell says that the row is cancelled. Leave out the rows with this value, or select this value if the message is meant for them. If the column means something else, ignore it",
                 "취소나 삭제라고 적혀 있습니다. 이 값을 보낼 대상에서 빼거나, 이런 행에 보내는 안내라면 이 값을 골라 주세요. 다른 뜻의 열이라면 이 열과 상관없이 보내기를 선택해 주세요"
             ),
             Objection::NotToSend => remark!(
                 remark_code::MARKED_VOID,
-                "the cell says no to sending. Leave such rows out with a condition, or select this value if it means \"not sent yet\". If the column means something else, ignore it",
+                "the cell says no to sending. Leave out the rows with this value, or select this value if it means \"not sent yet\". If the column means something else, ignore it",
                 "발송하지 않는 행으로 적혀 있습니다. 이 값을 보낼 대상에서 빼거나, 아직 보내지 않았다는 뜻이라면 이 값을 골라 주세요. 다른 뜻의 열이라면 이 열과 상관없이 보내기를 선택해 주세요"
             ),
         };

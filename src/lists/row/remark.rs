@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::base::text::remark::Remark;
+use crate::base::text::remark::{Remark, Remedy};
 use crate::model::reason::Reason;
 use crate::model::unused::UnusedInput;
 
@@ -37,6 +37,10 @@ impl RowRemark {
         let why = self.remark.code.to_lowercase().replace('_', " ");
 
         UnusedInput::new(origin, Some(key), &field, &why)
+    }
+
+    pub(crate) fn needs_date_order(&self) -> bool {
+        self.remark.remedy == Some(Remedy::DateOrder)
     }
 
     pub(crate) fn new(row: u32, remark: Remark) -> Self {

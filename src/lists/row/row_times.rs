@@ -1,9 +1,5 @@
 //! Reads each row's send time or appointment from its cells.
-//!
-//! A date such as `1/5` needs its weekday, or another date in the column that has only one reading
-//! (`12/28`) and none in the opposite order (`28/12`). With Korean words and no year it has the
-//! month first, but also needs its weekday if the column has the day first. `date_order.rs` has the
-//! exception for the region US.
+//! `date_order.rs` decides which number of a date such as `1/5` is the month.
 
 use std::cell::RefCell;
 use std::collections::HashMap;
@@ -17,7 +13,7 @@ use super::zones::Zones;
 use crate::base::clock;
 use crate::base::text::pattern::is_match;
 use crate::base::text::remark::{Remark, remark};
-use crate::base::text::time::{self, TimeError};
+use crate::base::text::time::{self, DateOrder, TimeError};
 use crate::config::AgentSettings;
 use crate::lists::options::ListOptions;
 use crate::lists::options::schedule::{Appointment, SENDING_DAY, Timing, has_hours, send_time};
@@ -29,7 +25,6 @@ use crate::spreadsheet::table::Row;
 const SAMPLE_ROWS: usize = 50;
 /// The limit for `RowTimes::parsed`. It is a year of slots of ten minutes, in about 3 MB.
 const PARSED_MAX: usize = 20_000;
-const AMBIGUOUS_IN_KOREAN: &str = "어느 숫자가 월인지 알 수 없습니다. ‘2027-01-05 14:30’처럼 적거나, 날짜 서식의 엑셀 파일로 올려 주세요";
 
 /// A date, with its time of day if it has one.
 type Written = (Date, Option<Time>);
@@ -97,34 +92,21 @@ impl RowTimes {
             ));
         }
 
-        let now = clock::local(clock::wall_ms(), &agent.timezone);
-        let order = ColumnOrder::of(mailing.rows(), columns[0], agent.region, &now);
-        let ends_with_day = options.expires.as_deref() == Some(SENDING_DAY);
         Ok(Some(Self {
-            zones: Zones::of(mailing, &columns),
-            columns,
             before,
             time_of_day,
-            ends_with_day,
-            order,
-            now,
-            parsed: RefCell::default(),
+            ends_with_day: options.expires.as_deref() == Some(SENDING_DAY),
+            zones: Zones::of(mailing, &columns),
+            ..Self::of_appointments(&columns, mailing.rows(), options.date_order, agent)
         }))
     }
 
-    /// Reads appointments from one or two columns, before a lead time is chosen.
-    pub(crate) fn of_appointments(
-        columns: &[u32],
-        mailing: &Mailing<'_>,
-        agent: &AgentSettings,
-    ) -> Option<Self> {
-        (!columns.is_empty()).then(|| Self::without_lead_time(columns, mailing.rows(), agent))
-    }
-
+    /// Reads appointments from one or two columns, before a lead time is chosen. Unless it is `stated`,
     /// `rows` decide the order of day and month.
-    fn without_lead_time<'a>(
+    pub(crate) fn of_appointments<'a>(
         columns: &[u32],
         rows: impl Iterator<Item = Row<'a>>,
+        stated: Option<DateOrder>,
         agent: &AgentSettings,
     ) -> Self {
         let now = clock::local(clock::wall_ms(), &agent.timezone);
@@ -133,7 +115,7 @@ impl RowTimes {
             before: Some(Span::new()),
             time_of_day: None,
             ends_with_day: false,
-            order: ColumnOrder::of(rows, columns[0], agent.region, &now),
+            order: ColumnOrder::of(rows, columns[0], stated, agent.region, &now),
             zones: Zones::default(),
             now,
             parsed: RefCell::default(),
@@ -168,11 +150,15 @@ impl RowTimes {
     pub(crate) fn propose(mailing: &Mailing<'_>, agent: &AgentSettings) -> Vec<u32> {
         let rows = Vec::from_iter(mailing.rows_with_phone().take(SAMPLE_ROWS));
         let now = clock::local(clock::wall_ms(), &agent.timezone);
-        // The appointments in these columns, if most rows have one.
+        // The appointments in these columns, if most rows have one. The page asks for their order later.
         let read = |columns: Vec<u32>| {
-            let times = Self::without_lead_time(&columns, mailing.rows().take(SAMPLE_ROWS), agent);
-            let found = Vec::from_iter(rows.iter().filter_map(|row| times.appointment(row)));
-            Some(found).filter(|found| 2 * found.len() > rows.len())
+            let orders = [None, Some(DateOrder::DayFirst), Some(DateOrder::MonthFirst)];
+            orders.into_iter().find_map(|order| {
+                let sample = mailing.rows().take(SAMPLE_ROWS);
+                let times = Self::of_appointments(&columns, sample, order, agent);
+                let found = Vec::from_iter(rows.iter().filter_map(|row| times.appointment(row)));
+                Some(found).filter(|found| 2 * found.len() > rows.len())
+            })
         };
         let has_hours = |found: &[DateTime]| found.iter().any(|at| at.time() != Time::MIN);
 
@@ -225,15 +211,10 @@ impl RowTimes {
                 && is_match!(r"(?i)^(p\.?m\.?|오후)$", cell.text)
         };
 
-        let dismissed = Vec::from_iter(
-            mailing
-                .ignored_columns()
-                .chain(self.columns.iter().copied()),
-        );
         let mut others = mailing
             .columns()
             .take(COLUMNS_MAX)
-            .filter(|column| !dismissed.contains(column));
+            .filter(|column| !mailing.is_ignored(*column) && !self.columns.contains(column));
         others.find(|column| {
             rows.iter()
                 .any(|(appointment, row)| is_unread(*column, appointment, row))
@@ -356,7 +337,10 @@ impl RowTimes {
     fn parse(&self, texts: &[String]) -> Result<Written, (u32, Remark)> {
         // The date is first read alone, so that an error names the right column.
         let alone = self.order.read(&texts[0], None, &self.now);
-        let alone = alone.map_err(|error| self.invalid_date(error))?;
+        let alone = alone.map_err(|error| match error {
+            TimeError::AmbiguousCell => (self.columns[0], self.order.question()),
+            error => invalid(self.columns[0], &error),
+        })?;
         let Some(time) = texts.get(1) else {
             return Ok(alone);
         };
@@ -364,21 +348,6 @@ impl RowTimes {
         self.order
             .read(&texts[0], Some(without_dummy_date(time)), &self.now)
             .map_err(|error| invalid(self.last_column(), &error))
-    }
-
-    fn invalid_date(&self, error: TimeError) -> (u32, Remark) {
-        let (column, mut remark) = invalid(self.columns[0], &error);
-        if error == TimeError::AmbiguousCell {
-            remark.korean = AMBIGUOUS_IN_KOREAN.into();
-            if let Some(row) = self.order.contradicting_row {
-                remark.text += &format!(
-                    ". Row {row} has day and month in an order that is unusual here: correct it if that is a typo"
-                );
-                remark.korean +=
-                    &format!(". {row}행은 월과 일의 순서가 다릅니다. 잘못 적은 것이면 고쳐 주세요");
-            }
-        }
-        (column, remark)
     }
 
     fn timing(
@@ -488,7 +457,7 @@ mod tests {
             before: Some(Span::new()),
             time_of_day: None,
             ends_with_day: false,
-            order: ColumnOrder::of(std::iter::empty(), 0, Region::KOREA, &now),
+            order: ColumnOrder::of(std::iter::empty(), 0, None, Region::KOREA, &now),
             zones: Zones::default(),
             now,
             parsed: RefCell::default(),

@@ -52,8 +52,7 @@ pub(crate) fn check(
     let column = |name: &str| {
         let column = mailing.column_titled(name).ok()?;
         // A blank sheet has no headings, and finds any name.
-        let is_open = mailing.columns().any(|known| known == column)
-            && mailing.ignored_columns().all(|ignored| ignored != column);
+        let is_open = mailing.columns().any(|known| known == column) && !mailing.is_ignored(column);
         is_open.then_some(column)
     };
     let words = own_words(template);

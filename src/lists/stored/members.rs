@@ -64,6 +64,8 @@ pub(crate) struct Known {
     /// It has moved while in doubt. A vendor's record of its id does not show which time the
     /// customer was told.
     pub(crate) may_have_told_another_time: bool,
+    /// The uploaded batch has left a row to a text that this message has lost unsent.
+    pub(crate) was_reworded: bool,
 }
 
 impl Known {
@@ -83,12 +85,6 @@ impl Known {
         };
         let has_own_hold = status == Some(Status::Held)
             && ListHold::others(list_hold, Holds::parse(reason)).has(ReasonCode::Hold);
-        let was_requested = member.has_doubt
-            || is_copy
-            || matches!(
-                status,
-                None | Some(Status::Sending | Status::Sent | Status::Failed | Status::Error)
-            );
 
         Self {
             status,
@@ -102,7 +98,7 @@ impl Known {
             reason: reason.map(Into::into),
             has_own_hold,
             may_return: status == Some(Status::Cancelled) && is_removed && member.payload.is_some(),
-            was_requested,
+            was_requested: member.has_doubt || is_copy || follows_request(status),
             is_fixed: member.is_retrying || is_copy,
             is_delivered: member.is_delivered,
             is_undelivered: member.is_undelivered,
@@ -114,6 +110,7 @@ impl Known {
             identity: Identity::default(),
             has_row: true,
             may_have_told_another_time: false,
+            was_reworded: false,
         }
     }
 
@@ -176,11 +173,7 @@ impl Known {
 
     /// Whether a request was made for it. Unlike `was_requested`, a mere doubt does not count.
     pub(crate) fn has_gone(&self) -> bool {
-        self.is_fixed
-            || matches!(
-                self.status,
-                None | Some(Status::Sending | Status::Sent | Status::Failed | Status::Error)
-            )
+        self.is_fixed || follows_request(self.status)
     }
 
     /// Whether it is held in doubt, or would return so.
@@ -205,6 +198,12 @@ impl Known {
     pub(crate) fn is_changeable(&self) -> bool {
         self.may_still_go() && !self.is_fixed
     }
+}
+
+/// A message without a status has only left its key, and so counts too.
+fn follows_request(status: Option<Status>) -> bool {
+    use Status::{Error, Failed, Sending, Sent};
+    matches!(status, None | Some(Sending | Sent | Failed | Error))
 }
 
 pub(crate) fn load(operator: &Operator, batch: &Definition) -> Result<Members, Refusal> {

@@ -1,17 +1,15 @@
-//! `--where` and `--ignore-column`, and the columns of consent that need one of them.
+//! The conditions of `--where`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::layout::Layout;
 use crate::base::text::remark::{Remark, remark};
-use crate::spreadsheet::meaning::cell::{self, is_booked, is_flag};
-use crate::spreadsheet::meaning::heading::{self, Heading, is_about_contact, is_consent};
+use crate::spreadsheet::meaning::cell::{self, Answer, is_booked, is_flag};
+use crate::spreadsheet::meaning::heading::is_consent;
 use crate::spreadsheet::meaning::{Meaning, Objection, fold};
 use crate::spreadsheet::table::Row;
 
 const VALUES_SHOWN: usize = 8;
-/// Whether a column has only yes and no, or only dates, is decided from this many rows.
-const FLAG_ROWS: usize = 200;
 
 /// A row must have one of the wanted values in each column, and none of the unwanted ones.
 #[derive(Default)]
@@ -98,6 +96,10 @@ impl RowFilter {
         self.0.keys().copied()
     }
 
+    pub(crate) fn tests(&self, column: u32) -> bool {
+        self.0.contains_key(&column)
+    }
+
     /// The values that the conditions with `=` name.
     pub(super) fn wanted(&self, column: u32) -> impl Iterator<Item = &str> {
         let values = self.0.get(&column).into_iter();
@@ -146,13 +148,20 @@ impl RowFilter {
         }
     }
 
-    /// The columns whose conditions select those who plainly want texts or advertising.
-    pub(super) fn selected_consent(&self, layout: &Layout<'_>) -> Vec<u32> {
-        let is_selected = |column: &u32| {
-            let meaning = layout.meaning(*column, false);
-            meaning.plainly_asks() && self.selects_consent(*column, &meaning)
+    /// Whether the conditions on a column take the rows that say yes, or those that say no. `None` if
+    /// they name both or neither.
+    pub(super) fn selected_answer(&self, column: u32) -> Option<Answer> {
+        let Values { wanted, unwanted } = self.0.get(&column)?;
+        let (named, names_the_wanted) = match wanted.is_empty() {
+            true => (unwanted, false),
+            false => (wanted, true),
         };
-        self.columns().filter(is_selected).collect()
+
+        let mut answers = named.iter().filter_map(|value| cell::answer(value));
+        let first = answers.next()?;
+        let takes_yes = (first == Answer::Yes) == names_the_wanted;
+        let selected = if takes_yes { Answer::Yes } else { Answer::No };
+        answers.all(|answer| answer == first).then_some(selected)
     }
 
     /// Whether the column has only conditions with `!=`.
@@ -230,82 +239,4 @@ impl RowFilter {
 
         self.0.iter().filter_map(warning).collect()
     }
-
-    /// Whether a column only has the dates of a consent that is `selected`, or the dates of refusals,
-    /// which object by themselves. A date may also be all that tells who has given a second consent.
-    fn is_date_of(&self, selected: &[u32], layout: &Layout<'_>, column: u32) -> bool {
-        let title = |column: u32| layout.columns[&column].title.unwrap_or_default();
-        let has_date_heading =
-            heading::is_date(title(column)) && !has_only(layout, column, is_flag);
-        if selected.is_empty() || !has_date_heading && !has_only(layout, column, cell::is_date) {
-            return false;
-        }
-
-        let is_covered = |is_about: &dyn Fn(u32) -> bool| {
-            !is_about(column) || selected.iter().any(|one| is_about(*one))
-        };
-        let rows = layout.sheet.rows_from(layout.heading_row + 1);
-        let mut sent = rows.filter(|row| self.excludes(row).is_none());
-
-        heading::is_opposite(title(column))
-            || has_date_heading
-                && is_covered(&|one| layout.meaning(one, false).is_about_advertising)
-                && is_covered(&|one| heading::names_sms(title(one)))
-            || sent.all(|row| row.text_in(column).is_some())
-    }
-
-    /// The columns that look like consent, and that are neither in a condition nor dismissed. Unless
-    /// `by_values`, only their headings count.
-    pub(super) fn unused_consent(&self, layout: &Layout<'_>, by_values: bool) -> Vec<u32> {
-        let is_unused =
-            |column: &u32| !self.0.contains_key(column) && !layout.ignored.contains(column);
-        let above = layout
-            .sheet
-            .rows()
-            .take_while(|row| row.number < layout.heading_row)
-            .last();
-
-        let selected = self.selected_consent(layout);
-        let is_about_consent = |index: &u32| {
-            let column = &layout.columns[index];
-            let has_numbers = column.heading == Some(Heading::Phone) && column.cells == 0
-                || 2 * column.phones_without_words > column.cells;
-            // The upper of two rows of headings. Its first cell may be the title of the list.
-            let group = match &above {
-                Some(row) if *index > 0 => row.text_in(*index),
-                _ => None,
-            };
-            !has_numbers
-                && (column.title.into_iter().chain(group).any(is_consent)
-                    || by_values
-                        && column.title.is_some_and(is_about_contact)
-                        && has_only(layout, *index, is_flag))
-        };
-
-        layout
-            .columns
-            .keys()
-            .copied()
-            .filter(is_unused)
-            .filter(|column| {
-                layout.consent == Some(*column)
-                    || is_about_consent(column)
-                        && !layout.meaning(*column, false).is_irrelevant
-                        && !self.is_date_of(&selected, layout, *column)
-            })
-            .collect()
-    }
-}
-
-/// Whether a column has values, and its first ones all pass a test.
-fn has_only(layout: &Layout<'_>, column: u32, test: fn(&str) -> bool) -> bool {
-    let rows = layout
-        .sheet
-        .rows_from(layout.heading_row + 1)
-        .take(FLAG_ROWS);
-    let values: BTreeSet<String> = rows
-        .filter_map(|row| row.text_in(column).map(fold))
-        .collect();
-
-    !values.is_empty() && values.iter().all(|value| test(value))
 }

@@ -9,7 +9,7 @@ use crate::model::recipient::{self, Confidence, Region};
 use crate::spreadsheet::meaning::cell::{is_annotation, is_unreadable};
 use crate::spreadsheet::meaning::heading::Heading;
 use crate::spreadsheet::meaning::{Meaning, Role, comparable};
-use crate::spreadsheet::table::{Row, Sheet, column_name};
+use crate::spreadsheet::table::{Cell, Row, Sheet, column_name};
 
 /// The heading row is among this many non-empty rows.
 const TOP_ROWS: usize = 30;
@@ -183,6 +183,45 @@ impl<'a> Layout<'a> {
         let is_candidate =
             |index: &u32| evidence(index) == Some(best) || (*index == 0 && starts_with_ids);
         self.columns.keys().copied().filter(is_candidate).collect()
+    }
+
+    /// The number of the first row with the headings of another table, whose columns may be in
+    /// another order.
+    pub(super) fn other_table(&self) -> Option<u32> {
+        let is_heading = |cell: &&Cell<'_>| {
+            matches!(Heading::of(cell.text), Some(Heading::Phone | Heading::Name))
+                || self
+                    .columns
+                    .values()
+                    .any(|one| one.title == Some(cell.text))
+        };
+        let has_headings = |row: &Row<'_>| {
+            let mut phone_cells = row.cells.iter().filter_map(|cell| {
+                let column = self.columns.get(&cell.column)?;
+                (column.numbers > 0).then_some((column.title, cell.text))
+            });
+            let is_number = |text: &str| text.matches(char::is_numeric).count() > 6;
+
+            !phone_cells.clone().any(|(_, text)| is_number(text))
+                && (phone_cells.any(|(title, text)| title == Some(text))
+                    || row.cells.iter().filter(is_heading).count() > 1)
+        };
+
+        let rows = self.sheet.rows_from(self.heading_row + 1);
+        let mut headings = rows.chain(self.sheet.hidden_rows()).filter(has_headings);
+        let other =
+            headings.find(|row| row.number > self.heading_row && !self.repeats_headings(row));
+        other.map(|row| row.number).filter(|_| self.heading_row > 0)
+    }
+
+    /// Whether a row says the same as the headings, or as a row above them.
+    pub(super) fn repeats_headings(&self, row: &Row<'_>) -> bool {
+        let words = |cell: &Cell<'_>| (cell.column, comparable(cell.text));
+        let mut top = self
+            .sheet
+            .rows()
+            .take_while(|top| top.number <= self.heading_row);
+        top.any(|top| top.cells.iter().map(words).eq(row.cells.iter().map(words)))
     }
 
     pub(super) fn has_unreadable_headings(&self) -> bool {

@@ -1,10 +1,9 @@
 //! A list to send to: one sheet, one phone column, and columns that fill variables. Unlike a list
 //! of opt-outs, it is read narrowly, because a wrong guess would send a message to a stranger.
 //!
-//! A row is invalid if it starts a table with other columns, or if stray quotes have joined it with
-//! the next rows. A CSV row with more fields than the headings is invalid if more than the phone
-//! column is used. One with fewer fields is invalid if a column after the phone column is used, and
-//! is otherwise sent with a warning.
+//! A row is invalid if stray quotes have joined it with the next rows. A CSV row with more fields than
+//! the headings is invalid if more than the phone column is used. One with fewer fields is invalid if
+//! a column after the phone column is used, and is otherwise sent with a warning.
 
 use std::cell::OnceCell;
 use std::collections::BTreeSet;
@@ -18,7 +17,7 @@ use crate::base::text::remark::{Remark, remark};
 use crate::model::content::Number;
 use crate::model::recipient::{Recipient, RecipientError, Region};
 use crate::model::remark_code;
-use crate::spreadsheet::meaning::cell::{is_annotation, is_booked, is_footer, is_refusal};
+use crate::spreadsheet::meaning::cell::{is_annotation, is_booked, is_footer};
 use crate::spreadsheet::meaning::heading::{self, Heading};
 use crate::spreadsheet::meaning::{Meaning, Topic, comparable};
 use crate::spreadsheet::table::{Row, Sheet, column_name};
@@ -38,9 +37,11 @@ pub(crate) struct Choices<'a> {
 }
 
 pub(crate) struct Mailing<'a> {
-    layout: Layout<'a>,
+    pub(super) layout: Layout<'a>,
     pub(crate) phone_column: u32,
     pub(crate) filter: RowFilter,
+    /// Advertising reads consent more strictly.
+    pub(crate) is_advertising: bool,
     region: Region,
     customers: OnceCell<Customers>,
 }
@@ -82,6 +83,14 @@ impl<'a> Mailing<'a> {
             }
         };
 
+        if let Some(row) = layout.other_table() {
+            return Err(remark!(
+                "OTHER_HEADINGS",
+                "row {row} begins another table. Give it the same columns as the first, or upload it separately",
+                "{row}행부터 열 구성이 다른 표가 시작됩니다. 첫 표와 열을 맞추거나 따로 올려 주세요"
+            ));
+        }
+
         layout.ignored = choices
             .ignored
             .iter()
@@ -111,6 +120,7 @@ impl<'a> Mailing<'a> {
             layout,
             phone_column,
             filter: RowFilter::default(),
+            is_advertising: false,
             region,
             customers: OnceCell::new(),
         }
@@ -142,37 +152,6 @@ impl<'a> Mailing<'a> {
         Ok((mailing, names, certain.is_some()))
     }
 
-    /// The columns that look like consent, and that are neither in a condition nor dismissed. Unless
-    /// `by_values`, only their headings count.
-    pub(crate) fn consent_columns(&self, by_values: bool) -> Vec<u32> {
-        self.filter.unused_consent(&self.layout, by_values)
-    }
-
-    /// Whether a condition selects those who plainly want texts or advertising.
-    pub(crate) fn selects_consent(&self) -> bool {
-        !self.filter.selected_consent(&self.layout).is_empty()
-    }
-
-    /// Whether a column plainly says who wants messages, by its heading or by one of its cells.
-    pub(crate) fn plainly_has_consent(&self, column: u32) -> bool {
-        let meaning = self.meaning(column, false);
-        let mut cells = self.rows().filter_map(|row| row.text_in(column));
-        meaning.plainly_asks() || !meaning.is_irrelevant && cells.any(is_refusal)
-    }
-
-    /// Whether each selected customer gives consent in this column, or else refuses if `may_refuse`.
-    pub(crate) fn has_only_answers(&self, column: u32, may_refuse: bool) -> bool {
-        let meaning = self.meaning(column, false);
-        let selected = self
-            .rows_with_phone()
-            .filter(|row| self.filter.excludes(row).is_none());
-        let cells =
-            BTreeSet::from_iter(selected.map(|row| row.text_in(column).unwrap_or_default()));
-        cells
-            .iter()
-            .all(|text| meaning.grants(text) || may_refuse && meaning.objection(text).is_some())
-    }
-
     /// Whether a condition names the statuses that are sent.
     pub(crate) fn selects_status(&self) -> bool {
         self.filter.columns().any(|column| {
@@ -182,16 +161,20 @@ impl<'a> Mailing<'a> {
         })
     }
 
-    /// The columns in which a no could refuse messages, unless they are dismissed.
-    pub(crate) fn columns_about_texts(&self) -> impl Iterator<Item = u32> {
-        self.columns()
-            .filter(|column| !self.layout.ignored.contains(column))
-            .filter(|column| self.title(*column).is_some_and(heading::is_about_texts))
-    }
-
     /// How the cells of a column are read, depending on whether the text quotes it.
     pub(crate) fn meaning(&self, column: u32, is_quoted: bool) -> Meaning<'a> {
-        self.layout.meaning(column, is_quoted)
+        let meaning = self.layout.meaning(column, is_quoted);
+        if !self.is_advertising {
+            return meaning;
+        }
+        meaning.in_advertising(
+            self.filter.tests(column),
+            self.filter.selected_answer(column),
+        )
+    }
+
+    pub(crate) fn is_ignored(&self, column: u32) -> bool {
+        self.layout.ignored.contains(&column)
     }
 
     pub(crate) fn ignored_columns(&self) -> impl Iterator<Item = u32> {
@@ -200,8 +183,7 @@ impl<'a> Mailing<'a> {
 
     /// Refuses a column that is both used and dismissed.
     pub(crate) fn check_ignored(&self, used: &[u32]) -> Result<(), Remark> {
-        let mut used = used.iter();
-        let Some(column) = used.find(|column| self.layout.ignored.contains(column)) else {
+        let Some(column) = used.iter().find(|column| self.is_ignored(**column)) else {
             return Ok(());
         };
 
@@ -232,12 +214,9 @@ impl<'a> Mailing<'a> {
         let is_name = |column: &u32| {
             self.title(*column).is_some_and(heading::is_name)
                 && self.layout.columns[column].numbers == 0
+                && !self.is_ignored(*column)
         };
-        self.columns()
-            .filter(is_name)
-            .filter(|column| !self.layout.ignored.contains(column))
-            .take(2)
-            .collect()
+        self.columns().filter(is_name).take(2).collect()
     }
 
     /// Whether a row's first cell is like a footer's. Only a guess, because `Contact` can also be a
@@ -325,7 +304,7 @@ impl<'a> Mailing<'a> {
         self.layout.only_column(name, &found)
     }
 
-    fn title(&self, column: u32) -> Option<&'a str> {
+    pub(super) fn title(&self, column: u32) -> Option<&'a str> {
         self.layout.columns.get(&column)?.title
     }
 
@@ -355,9 +334,18 @@ impl<'a> Mailing<'a> {
         self.layout.describe(column)
     }
 
+    pub(crate) fn describe_all(&self, columns: &[u32]) -> String {
+        self.layout.describe_all(columns)
+    }
+
     /// The visible rows below the headings.
     pub(crate) fn rows(&self) -> impl Iterator<Item = Row<'a>> {
         self.sheet().rows_from(self.layout.heading_row + 1)
+    }
+
+    /// The visible rows, and then the hidden ones.
+    pub(crate) fn all_rows(&self) -> impl Iterator<Item = Row<'a>> {
+        self.rows().chain(self.sheet().hidden_rows())
     }
 
     /// The rows that have a phone cell, which omits the free slots of an appointment book.
@@ -375,7 +363,7 @@ impl<'a> Mailing<'a> {
 
     /// Whether a row is a total, a comment or a repeated heading.
     pub(crate) fn is_annotation(&self, row: &Row<'_>) -> bool {
-        (self.repeats_headings(row)
+        (self.layout.repeats_headings(row)
             || is_annotation(row.cells[0].text) && !self.begins_like_a_customer(row))
             && !row
                 .cells
@@ -383,32 +371,13 @@ impl<'a> Mailing<'a> {
                 .any(|cell| Content::of(cell.text, self.region).is_number())
     }
 
-    fn repeats_headings(&self, row: &Row<'_>) -> bool {
-        row.text_in(self.phone_column).is_some()
-            && row
-                .cells
-                .iter()
-                .all(|cell| self.title(cell.column) == Some(cell.text))
-    }
-
-    /// Refuses a row that is really several rows, or that begins another table.
+    /// Refuses a row that is really several rows.
     pub(crate) fn check_structure(&self, row: &Row<'_>) -> Result<(), Remark> {
         if self.sheet().joined_rows.binary_search(&row.number).is_ok() {
             return Err(remark!(
                 "JOINED_ROWS",
                 "a quotation mark joins the following rows into one cell. Remove it, or save the file as xlsx if the cell is correct",
                 "따옴표 때문에 다음 행들이 한 칸으로 합쳐졌습니다. 따옴표를 지우거나, 내용이 맞다면 xlsx로 저장해 주세요"
-            ));
-        }
-
-        if self
-            .title(self.phone_column)
-            .is_some_and(|title| row.text_in(self.phone_column) == Some(title))
-        {
-            return Err(remark!(
-                "OTHER_HEADINGS",
-                "the row begins another table. Give it the same columns as the first, or upload it separately",
-                "열 구성이 다른 표가 시작됩니다. 첫 표와 열을 맞추거나 따로 올려 주세요"
             ));
         }
         Ok(())

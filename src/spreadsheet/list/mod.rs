@@ -4,9 +4,10 @@
 //! - `List`, in this file, reads opt-outs. Every cell is examined, and every phone number is either
 //!   returned or reported. `select.rs` chooses its columns.
 //! - `Mailing`, in `mailing.rs`, reads a list to send to, from one column that must be certain.
-//!   `phone_column.rs` chooses that column.
+//!   `phone_column.rs` chooses that column, and `consent.rs` finds those that need an answer.
 
 mod cell;
+mod consent;
 pub(crate) mod filter;
 mod layout;
 pub(crate) mod mailing;
@@ -79,6 +80,12 @@ impl<'a> List<'a> {
             .any(|layout| layout.columns.len() > 1 && layout.has_unreadable_headings())
         {
             return Err(ListError::UnknownEncoding);
+        }
+
+        for layout in &layouts {
+            if let Some(row) = layout.other_table() {
+                return Err(ListError::OtherTable(layout.locate(&format!("row {row}"))));
+            }
         }
 
         let filters = select::filters(&mut layouts, options)?;

@@ -126,19 +126,12 @@ pub(super) fn detect(layout: &Layout<'_>) -> Result<u32, Remark> {
     let filled = having(competes);
     let empty = having(|column| column.heading == Some(Heading::Phone) && column.numbers == 0);
 
-    let is_hidden = |index: &u32| {
-        layout
-            .sheet
-            .hidden_columns
-            .iter()
-            .any(|range| range.contains(index))
-    };
     // An empty "home phone" leaves no doubt about a filled "mobile". An empty "phone" does about a
     // filled "guardian's phone".
     let is_certain = |index: &u32| {
         let column = &layout.columns[index];
         agrees(column)
-            && !is_hidden(index)
+            && !layout.sheet.hides_column(*index)
             && (empty.is_empty() || column.title.is_some_and(is_plain_phone_heading))
     };
 

@@ -40,6 +40,10 @@ pub(crate) enum ListError {
     #[error("{0} has a phone number that is split across cells. Join the parts in one column")]
     SplitNumber(String),
     #[error(
+        "{0} begins another table. Give it the same columns as the first, or import it separately"
+    )]
+    OtherTable(String),
+    #[error(
         "{0} has both customers who refuse messages and customers who do not. Select those who refuse with --where 'COLUMN=VALUE', or import every row with --ignore-column COLUMN"
     )]
     BothAnswers(String),

@@ -1,6 +1,7 @@
 //! Recognises Korean and English words in a cell, whatever its heading.
 
 use super::comparable;
+use super::heading::mentions_texts;
 use crate::base::text::normalize;
 use crate::base::text::pattern::is_match;
 
@@ -89,6 +90,18 @@ pub(crate) fn is_refusal(text: &str) -> bool {
         )
 }
 
+/// Whether a cell refuses by its own word, such as `미동의` or `Declined`, which no heading can turn
+/// into a yes. Unlike [`is_refusal`], it need not say what it refuses.
+pub(crate) fn refuses_in_words(text: &str) -> bool {
+    // `초인종 금지` forbids something else, `거부 안함` takes a refusal back, and 080 is where to refuse.
+    let is_no_refusal = || {
+        let words = comparable(text);
+        is_match!(".(금지|해지)|^(donot|dont)", &words) && !mentions_texts(text)
+            || is_match!("(거부|차단).*(안함|해제|080)|미(거부|차단)", &words)
+    };
+    is_refusal(text) || says_no(text) && !is_plain_no(text) && !is_no_refusal()
+}
+
 /// Whether a cell says that its row no longer applies.
 pub(crate) fn is_void(text: &str) -> bool {
     mentions_cancellation(text) && !is_about_another_time(&normalize::for_parsing(text))
@@ -157,7 +170,7 @@ pub(super) fn is_bit(text: &str) -> bool {
 }
 
 /// Whether a cell begins with a real date, and not with an export's dummy.
-pub(crate) fn is_date(text: &str) -> bool {
+pub(super) fn is_date(text: &str) -> bool {
     is_match!(
         r"^(20\d\d[-./ 년]|20\d{6}|\d\d?[-./]\d\d?([-./](20)?\d\d)?($| ))",
         text

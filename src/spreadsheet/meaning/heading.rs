@@ -1,4 +1,7 @@
 //! Recognises Korean and English column headings.
+//!
+//! No list of words can be complete, so do not add one to mend a heading. [`is_known`] says whether
+//! a heading is understood, and a person is asked about any other.
 
 use super::cell::is_void;
 use super::comparable;
@@ -79,7 +82,19 @@ pub(crate) fn is_about_contact(title: &str) -> bool {
 
 /// Whether a no under this heading could refuse messages. It stops only the rows that have a no,
 /// so it takes headings that are too vague for [`is_consent`].
-pub(crate) fn is_about_texts(title: &str) -> bool {
+pub(super) fn is_about_texts(title: &str) -> bool {
+    let text = comparable(title);
+    let is_record = is_match!(
+        "(count|sent|read|opened|횟수|건수|결과|내용|읽음|카카오친구)$",
+        &text
+    );
+    let may_mean_the_opposite =
+        is_consent(title) || is_match!("제외|exclude|stop|unsub|^no(te?xt|sms)", &text);
+
+    !is_record && !may_mean_the_opposite && mentions_texts(title)
+}
+
+pub(crate) fn mentions_texts(title: &str) -> bool {
     // A shop's "delivery message" is the buyer's note to the courier.
     let mut text = comparable(title);
     if let Some(note) = captures!(
@@ -89,27 +104,37 @@ pub(crate) fn is_about_texts(title: &str) -> bool {
         text = text.replace(&note[0], "");
     }
 
-    let is_record = is_match!(
-        "(count|sent|read|opened|횟수|건수|결과|내용|읽음|카카오친구)$",
-        &text
-    );
-    let may_mean_the_opposite =
-        is_consent(title) || is_match!("제외|exclude|stop|unsub|^no(te?xt|sms)", &text);
-
-    !is_record && !may_mean_the_opposite && mentions_texts(&text)
-}
-
-pub(super) fn mentions_texts(title: &str) -> bool {
     is_about_advertising(title)
         || is_match!(
             "수신|발송|전송|연락|문자|알림|메[시세]지|카톡|친구톡|카카오|kakao|[slm]ms|te?xt|msg|messag|contact|notif|remind|send",
-            &comparable(title)
+            &text
         )
+}
+
+/// Whether every word of a heading is known, so that it says what a yes and a no mean. Any other
+/// word or sign may turn them around, and so may a second negation.
+pub(crate) fn is_known(title: &str) -> bool {
+    let text = comparable(title);
+    let negation = negation_in(&text);
+    let has_only_known_words = is_match!(
+        concat!(
+            "^(수신|발송|전송|연락|전화|문자|알림|안내|메[시세]지|[이e]?메일|광고|마케팅|홍보|프로모션|이벤트|혜택|정보",
+            "|동의|허용|가능|활용|여부|유무|상태|설정|일[자시]?|날짜|야간|포함|전체|및",
+            "|[slm]ms|te?xts?|msg|messages?|contact|send|notices|notifications?|reminders?|e?mail",
+            "|marketing|promo(tion)?s?|advertising|ads?|newsletter|offers|consent(ed)?|opt(ed)?in|subscri(bed?|ption)",
+            "|agree(d|ment)?|permission|allow(s|ed)?|accept(s|ed)?|receives?|ok|yn|status|date|is|to|for|at|on|and)*$"
+        ),
+        &text.replacen(negation.unwrap_or_default(), "", 1)
+    );
+    let is_sign =
+        |c: char| !c.is_alphanumeric() && !c.is_whitespace() && !"-_/&·,.:?()[]".contains(c);
+
+    has_only_known_words && negation.is_some() == is_opposite(title) && !title.contains(is_sign)
 }
 
 /// Whether a heading names texts or advertising, or is only a word for consent. A guardian's consent, or consent
 /// to advertising at night, says nothing certain about a message.
-pub(super) fn plainly_concerns_texts(title: &str) -> bool {
+pub(crate) fn plainly_concerns_texts(title: &str) -> bool {
     let text = comparable(title);
     let is_bare = is_match!(
         "^(consent(ed)?|opt(ed)?(in|out)|(un)?subscri(bed?|ption)|dn[cd]|stop|blocked|blacklist(ed)?|동의|거부|차단|철회|status|date|여부|유무|일[자시]?|yn)+$",
@@ -161,14 +186,6 @@ pub(crate) fn is_date(title: &str) -> bool {
 /// Whether a heading names text messages as such.
 pub(crate) fn names_sms(title: &str) -> bool {
     is_match!("[slm]ms|te?xt|문자", &comparable(title))
-}
-
-/// Whether a heading is only about app pushes or KakaoTalk, so that its no need not refuse a text.
-pub(super) fn is_about_apps(title: &str) -> bool {
-    is_match!(
-        r"(?i)push|(^|[^a-z])app([^a-z]|$)|푸[시쉬]|앱|카톡|카카오|kakao|알림톡|친구톡",
-        title
-    ) && !names_sms(title)
 }
 
 /// Whether words about advertising name notices beside it, as `알림/광고` does.
@@ -248,7 +265,7 @@ pub(super) fn may_record_sending(title: &str) -> bool {
     only_says_send(title) && is_match!("(발송|전송)(여부|유무|상태)", &comparable(title))
 }
 
-pub(super) fn is_about_advertising(title: &str) -> bool {
+pub(crate) fn is_about_advertising(title: &str) -> bool {
     let text = comparable(title);
     is_match!(
         "광고|마케팅|홍보|프로모션|marketing|promo|advert|newsletter|offers|^(sms|text|no)?ads?($|consent|opt|ok|yn|allowed)",
@@ -263,17 +280,24 @@ pub(super) fn is_about_advertising(title: &str) -> bool {
 /// `동의/거부`, asks for the first.
 pub(crate) fn is_opposite(title: &str) -> bool {
     let is_negative = |part: &str| {
-        is_match!(
-            concat!(
-                "거부|거절|차단|철회|금지|불가|제외|[미비부]동의|[미비]수신|opt(ed)?out|unsub|donot|dont|dnc|dnd|stop|block|blacklist",
-                "|suppress|exclude|disagree|disabled|withdraw|revoke|no(te?xt|sms|contact|marketing|promo|ads|offers|coupons)|declined|사절|안받|블랙리스트"
-            ),
-            &comparable(part)
-        )
+        let text = comparable(part);
+        negation_in(&text).is_some() || is_match!("제외|exclude", &text)
     };
     let is_positive = |part: &str| !is_negative(part) && is_match!("동의|optin", &comparable(part));
 
     is_negative(title) && !title.split(['(', '[', '/']).any(is_positive)
+}
+
+/// The first negation in a heading. "Except" is none here, because it may limit the subject instead.
+fn negation_in(comparable_title: &str) -> Option<&str> {
+    let found = captures!(
+        concat!(
+            "거부|거절|차단|철회|금지|불가|[미비부]동의|[미비]수신|opt(ed)?out|unsub(scribed?)?|donot|dont|dnc|dnd|stop|block(ed)?|blacklist",
+            "|suppress|disagree|disabled|withdrawn?|revoked?|no(te?xts?|sms|contact|marketing|promos?|ads|offers|coupons)|declined|사절|안받음?|블랙리스트"
+        ),
+        comparable_title
+    )?;
+    Some(found.get(0)?.as_str())
 }
 
 /// Whether a column has the names of the recipients.

@@ -8,8 +8,8 @@ pub(crate) mod cell;
 pub(crate) mod heading;
 
 use self::cell::{
-    is_bit, is_date, is_plain_no, is_plain_yes, is_refusal, is_relative, is_unreadable, is_void,
-    mentions_cancellation, names_the_past, says_no, says_yes,
+    Answer, is_bit, is_date, is_plain_no, is_plain_yes, is_refusal, is_relative, is_unreadable,
+    is_void, mentions_cancellation, names_the_past, refuses_in_words, says_no, says_yes,
 };
 use self::heading::Heading;
 pub(crate) use self::heading::Topic;
@@ -49,9 +49,17 @@ pub(crate) struct Meaning<'a> {
     /// The heading plainly asks for consent.
     is_consent: bool,
     /// A yes or a no in this column says whether the customer wants messages.
-    asks: bool,
+    pub(crate) asks: bool,
     /// A yes refuses, as under `Opted out`.
     is_opposite: bool,
+    /// See [`heading::is_known`].
+    pub(crate) is_known: bool,
+    /// It is no guess whether a yes or a no refuses.
+    is_certain: bool,
+    /// The column says who wants texts or advertising, if it says anything.
+    pub(crate) concerns_texts: bool,
+    /// A word such as `Declined` refuses, whatever the heading is.
+    reads_words: bool,
     pub(crate) is_about_advertising: bool,
     /// It says nothing about a text: it is about e-mail or photos, or records that nothing was sent yet.
     pub(crate) is_irrelevant: bool,
@@ -66,7 +74,7 @@ pub(crate) struct Meaning<'a> {
     /// The text quotes the column, so its cells may be sentences, or the news of a cancellation.
     is_quoted: bool,
     /// See [`Role::Consent`].
-    is_stated: bool,
+    pub(crate) is_stated: bool,
 }
 
 /// What the sender has said about a column.
@@ -88,8 +96,8 @@ impl<'a> Meaning<'a> {
     ) -> Self {
         let (is_quoted, is_stated) = (role == Role::Quoted, role == Role::Consent);
         let has_phones = Heading::of(title) == Some(Heading::Phone);
-        let is_opposite =
-            heading::is_opposite(title) || is_stated && is_match!("(?i)^(no|skip)[ _-]", title);
+        let is_opposite = heading::is_opposite(title);
+        let is_known = heading::is_known(title);
         let is_consent = is_stated || !has_phones && heading::is_consent(title);
         let is_vague = is_unreadable(title)
             || heading::is_about_texts(title)
@@ -115,6 +123,10 @@ impl<'a> Meaning<'a> {
             is_consent,
             asks,
             is_opposite,
+            is_known,
+            is_certain: is_known || is_opposite,
+            concerns_texts: is_stated || heading::plainly_concerns_texts(title),
+            reads_words: false,
             is_about_advertising,
             is_irrelevant: is_irrelevant && !is_stated,
             asks_whether_void,
@@ -127,6 +139,22 @@ impl<'a> Meaning<'a> {
             is_quoted,
             is_stated,
         }
+    }
+
+    /// The same column in a list of advertising. Unless its heading is known, only the sender says
+    /// whether a yes or a no has `agreed`, by a condition.
+    pub(crate) fn in_advertising(mut self, has_condition: bool, agreed: Option<Answer>) -> Self {
+        if self.is_known && self.asks {
+            return self;
+        }
+
+        // An offer may be meant for those whose status is a declined quote.
+        self.reads_words = !(self.is_quoted || has_condition && heading::is_status(self.title));
+        self.is_certain = agreed.is_some();
+        if let Some(agreed) = agreed {
+            self.is_opposite = agreed == Answer::No;
+        }
+        self
     }
 
     /// What the cell says against a text to its row.
@@ -163,7 +191,8 @@ impl<'a> Meaning<'a> {
                 heading::is_status(self.title) && (is_void(text) || is_plain_yes(text))
             }
             Some(Objection::Refusal | Objection::NoAdvertising) => {
-                is_refusal(text) || self.refuses(text) && self.plainly_concerns_texts()
+                let is_certain = self.is_certain || refuses_in_words(text);
+                is_refusal(text) || self.refuses(text) && self.concerns_texts && is_certain
             }
             Some(Objection::NotToSend) | None => false,
         };
@@ -192,7 +221,17 @@ impl<'a> Meaning<'a> {
 
     /// Whether the column plainly says who wants texts or advertising.
     pub(crate) fn plainly_asks(&self) -> bool {
-        self.asks && !self.is_irrelevant && self.plainly_concerns_texts() && !self.only_says_send()
+        self.asks && !self.is_irrelevant && self.concerns_texts && !self.only_says_send()
+    }
+
+    /// Whether its refusals keep advertising away, whatever the sender says.
+    pub(crate) fn binds(&self) -> bool {
+        self.is_known && self.plainly_asks()
+    }
+
+    /// Whether the cell is a yes or a no, whichever of them refuses.
+    pub(crate) fn is_yes_or_no(&self, text: &str) -> bool {
+        cell::answer(text).is_some() && !self.is_count(text)
     }
 
     /// Whether the column is about advertising, and so says nothing about a notice.
@@ -206,20 +245,6 @@ impl<'a> Meaning<'a> {
             heading::is_about_advertising(text) && !heading::also_names_notices(text);
         self.is_about_advertising && heading::also_names_notices(self.title)
             || refuses_all_texts(text) && !is_only_advertising
-    }
-
-    /// Whether a person has chosen this column as that of the consent.
-    pub(crate) fn is_stated(&self) -> bool {
-        self.is_stated
-    }
-
-    /// Whether the column is only about app pushes or KakaoTalk.
-    pub(crate) fn is_about_apps(&self) -> bool {
-        !self.is_stated && heading::is_about_apps(self.title)
-    }
-
-    fn plainly_concerns_texts(&self) -> bool {
-        self.is_stated || heading::plainly_concerns_texts(self.title)
     }
 
     fn only_says_send(&self) -> bool {
@@ -240,7 +265,7 @@ impl<'a> Meaning<'a> {
     }
 
     fn refuses(&self, text: &str) -> bool {
-        if is_refusal(text) {
+        if is_refusal(text) || self.reads_words && refuses_in_words(text) && !is_void(text) {
             true
         } else if !self.asks {
             false

@@ -35,6 +35,11 @@ const EXAMPLES: &[Example] = &[
     ("Newsletter", &["no"], Some((NoAdvertising, Fact))),
     ("야간광고동의", &["N"], Some((NoAdvertising, Guess))),
     ("메모", &["광고거부"], Some((NoAdvertising, Fact))),
+    // A heading that is only partly known.
+    ("Refused advertising", &["N"], Some((NoAdvertising, Guess))),
+    ("문자 수신 안함", &["N"], Some((Refusal, Guess))),
+    ("고객 문자 수신", &["미동의"], Some((Refusal, Fact))),
+    ("Customer SMS opt-out", &["Y"], Some((Refusal, Fact))),
     // E-mail.
     ("Email Status", &["unsubscribed"], None),
     ("이메일 수신동의", &["N"], None),
@@ -45,7 +50,7 @@ const EXAMPLES: &[Example] = &[
     (
         "마케팅 수신동의(이메일 등)",
         &["N"],
-        Some((NoAdvertising, Fact)),
+        Some((NoAdvertising, Guess)),
     ),
     (
         "광고수신동의(이메일 포함)",
@@ -82,7 +87,7 @@ const EXAMPLES: &[Example] = &[
         &["N", "N"],
         Some((NoAdvertising, Fact)),
     ),
-    ("Can be contacted", &["No", ""], Some((Refusal, Fact))),
+    ("Can be contacted", &["No", ""], Some((Refusal, Guess))),
     ("발송여부", &["N", "Y"], Some((NotToSend, Guess))),
     ("발송여부", &["X", ""], Some((NotToSend, Guess))),
     ("발송여부", &["N", "N"], None),
@@ -163,6 +168,28 @@ fn a_word_is_a_yes_or_a_no_or_unknown() {
     ] {
         for word in words {
             assert_eq!(answer(word), expected, "{word}");
+        }
+    }
+}
+
+#[test]
+fn a_heading_is_known_only_if_each_of_its_words_is() {
+    let known = "SMS consent|Accepts SMS Marketing|Marketing (Y/N)|Do not text|No offers|Unsubscribed at|광고 수신거부 여부|마케팅 및 광고 수신동의";
+    let unknown = "Refused advertising|광고 수신 안함|Not ok to text|Never opted out|수신거부 철회|동의/거부|광고 제외 문자 수신|광고 수신 ✕|SMS (0=yes)";
+    for (titles, expected) in [(known, true), (unknown, false)] {
+        for title in titles.split('|') {
+            assert_eq!(heading::is_known(title), expected, "{title}");
+        }
+    }
+}
+
+#[test]
+fn a_cell_refuses_in_words_only_with_a_word_for_that() {
+    let refusals = "거부|미동의|동의 안함|연락 금지|Refused|Declined|Do not text";
+    let others = "N|No|X|동의|초인종 금지|거부 안함|Do not ring|Dontae";
+    for (texts, expected) in [(refusals, true), (others, false)] {
+        for text in texts.split('|') {
+            assert_eq!(refuses_in_words(text), expected, "{text}");
         }
     }
 }

@@ -12,7 +12,7 @@ pub(crate) struct Sheet {
     pub(crate) name: String,
     /// Rows that were dropped because they exceed the line limit.
     pub(crate) overlong_rows: Vec<u32>,
-    pub(crate) hidden_columns: Vec<RangeInclusive<u32>>,
+    pub(super) hidden_columns: Vec<RangeInclusive<u32>>,
     /// A conditional format may strike cells through. Its conditions are not evaluated.
     pub(crate) strikes_conditionally: bool,
     /// Rows of a text file in which a pair of stray quotes seems to enclose further rows, in
@@ -320,6 +320,10 @@ impl Sheet {
     pub(crate) fn rows_from(&self, number: u32) -> impl Iterator<Item = Row<'_>> {
         let start = self.cells.partition_point(|cell| cell.row < number);
         self.rows_of(&self.cells[start..])
+    }
+
+    pub(crate) fn hides_column(&self, column: u32) -> bool {
+        (self.hidden_columns.iter()).any(|range| range.contains(&column))
     }
 
     pub(crate) fn hidden_rows(&self) -> impl Iterator<Item = Row<'_>> {

@@ -8,6 +8,10 @@ use calamine::{Data, Reader, SheetType, Xls, Xlsx};
 use super::sheet::{Sheet, Usage};
 use crate::base::text::limits::{self, invalid};
 
+/// Types of xls records.
+pub(super) const END: u16 = 0x000a;
+pub(super) const ROW_OF_NUMBERS: u16 = 0x00bd;
+
 pub(super) fn read_xlsx(bytes: &[u8], usage: Usage) -> io::Result<Vec<Sheet>> {
     check_unpacked_size(bytes)?;
     catch_unwind(|| xlsx_sheets(bytes, usage)).map_err(unreadable)?
@@ -149,24 +153,16 @@ pub(super) fn xls_records(bytes: &[u8]) -> io::Result<Vec<u8>> {
 /// Limits the area of the xls sheets. The library allocates the whole rectangle around the cells of
 /// each, however few they are.
 pub(super) fn check_xls_area(records: &[u8], mut usage: Usage) -> io::Result<()> {
-    const END_OF_SHEET: usize = 0x000a;
-    const ROW_OF_NUMBERS: usize = 0x00bd;
     /// Formula, RString, LabelSst, Number, Label, BoolErr and RK records, which start with a row
     /// and a column.
-    const CELLS: [usize; 7] = [0x0006, 0x00d6, 0x00fd, 0x0203, 0x0204, 0x0205, 0x027e];
-
-    let word = |at: usize| {
-        records.get(at..at + 2).map_or(0, |word| {
-            usize::from(u16::from_le_bytes([word[0], word[1]]))
-        })
-    };
+    const CELLS: [u16; 7] = [0x0006, 0x00d6, 0x00fd, 0x0203, 0x0204, 0x0205, 0x027e];
 
     let mut at = 0;
     let mut rows = 0_usize;
     let mut columns = 0;
     while at < records.len() {
-        let kind = word(at);
-        let end = at + 4 + word(at + 2);
+        let kind = word(records, at);
+        let end = at + 4 + usize::from(word(records, at + 2));
         if kind == ROW_OF_NUMBERS || CELLS.contains(&kind) {
             // A row of numbers ends with its last column.
             let column_at = if kind == ROW_OF_NUMBERS {
@@ -174,10 +170,10 @@ pub(super) fn check_xls_area(records: &[u8], mut usage: Usage) -> io::Result<()>
             } else {
                 at + 6
             };
-            rows = rows.max(word(at + 4) + 1);
-            columns = columns.max(word(column_at) + 1);
+            rows = rows.max(usize::from(word(records, at + 4)) + 1);
+            columns = columns.max(usize::from(word(records, column_at)) + 1);
         }
-        if kind == END_OF_SHEET || end >= records.len() {
+        if kind == END || end >= records.len() {
             usage.add(rows.saturating_mul(columns), 0)?;
             rows = 0;
             columns = 0;
@@ -185,6 +181,12 @@ pub(super) fn check_xls_area(records: &[u8], mut usage: Usage) -> io::Result<()>
         at = end;
     }
     Ok(())
+}
+
+/// The little-endian 16-bit word at an offset, or 0 beyond the end.
+pub(super) fn word(bytes: &[u8], offset: usize) -> u16 {
+    let word = bytes.get(offset..).and_then(<[u8]>::first_chunk);
+    word.map_or(0, |word| u16::from_le_bytes(*word))
 }
 
 /// Limits the styles and shared strings, which the library keeps in memory at several times their

@@ -11,9 +11,11 @@ use rusqlite::Connection;
 use serde::{Deserialize, Serialize};
 
 use super::{OWN, sqlite};
+use crate::base::text::time::DateOrder;
 use crate::model::mark::{self, Digest};
 use crate::store::db::{self, Use};
 use crate::store::inbox::lists::ties::{self, TieKind};
+use crate::store::inbox::problems::uncovered::Cause;
 use crate::store::inbox::record::list_keys::PREFIX;
 use crate::store::inbox::record::relation::list_row_key;
 use crate::store::inbox::{self, Turn};
@@ -91,6 +93,8 @@ pub(crate) struct Lead {
 #[serde(default)]
 pub(crate) struct Written {
     pub(crate) at_columns: Vec<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) date_order: Option<DateOrder>,
     pub(crate) before: Option<String>,
     pub(crate) expires: Option<String>,
     /// The message text, if it has variables or goes to several numbers. Any other text
@@ -242,7 +246,11 @@ pub(crate) fn uncover<'a>(
 
     for batch in Definition::parse_all(&inbox::lists::batches::definitions(turn)?) {
         if let Some(until_ms) = until_ms.get(&batch.id()) {
-            turn.note_uncovered(&batch.key(), batch.limit_to_deadline(*until_ms))?;
+            turn.note_uncovered(
+                &batch.key(),
+                Cause::Cancelled,
+                batch.limit_to_deadline(*until_ms),
+            )?;
         }
     }
     Ok(())

@@ -4,9 +4,10 @@ use onceward_wire::Answer;
 use schemars::{JsonSchema, json_schema};
 use serde::Deserialize;
 
-use super::call::{number, unknown_parameter};
+use super::call::{bad_parameter, number, unknown_parameter};
 use super::route::{Content, Handler};
 use super::{Call, ORIGIN, Route};
+use crate::base::text::time::DateOrder;
 use crate::lists::{BatchName, Batches, ListBatches, ListOptions, ListReport, Progress, ShowBatch};
 use crate::operations::messages::actions::outcome::Changed;
 use crate::operations::{Action, Change, Refusal};
@@ -73,6 +74,7 @@ fn upload_route() -> Route {
             "at_column",
             "The column with each row's appointment or send time. Repeat it for a date and a time.",
         )
+        .parameter::<String>("date_order", "`day-first` or `month-first`: whether `06/04/2027` in that column is 6 April or June 4.")
         .parameter::<String>(
             "before",
             "How long before the appointment to send, such as `1d`. `at` is then the time of day.",
@@ -124,6 +126,10 @@ fn upload(call: &Call<'_>) -> Result<Answer, Refusal> {
             "subject" => options.subject = text,
             "at" => options.at = text,
             "at_column" => options.at_columns.extend(text),
+            "date_order" => {
+                let unknown = || bad_parameter(&name, "must be day-first or month-first");
+                options.date_order = Some(DateOrder::parse(&value).ok_or_else(unknown)?);
+            }
             "before" => options.before = text,
             "expires" => options.expires = text,
             "update" => options.update = call.flag(&name)?,

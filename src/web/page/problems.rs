@@ -40,10 +40,8 @@ impl Visit<'_> {
         let mut card = words.problem(problem);
         card.advice += &self.point_to(problems::button(problem));
 
-        if problem.kind == ProblemKind::InputUnused
-            && let Some(heading) = self.unused_heading()?
-        {
-            card.title = heading;
+        if problem.kind == ProblemKind::InputUnused {
+            self.explain_unused(&mut card)?;
         }
 
         if problem.kind == ProblemKind::OutageEnded

@@ -2,19 +2,23 @@
 //! chosen by the field and the origin.
 
 use minijinja::{Value, context};
+use rusqlite::Connection;
 
 use super::Visit;
+use super::problems::Card;
 use super::words::{Words, say};
 use crate::base::text::format;
 use crate::base::text::pattern::captures;
 use crate::model::recipient::masked_by_part;
 use crate::model::unused::{
-    EMPTY_BODY, LEFT_TO_OTHER_LIST, NEEDS_UPDATE, RETURNED, UNCOVERED, UnusedInput,
+    EMPTY_BODY, LEFT_TO_OTHER_LIST, NEEDS_UPDATE, RETURNED, REWORDED, UNCOVERED, UnusedInput,
 };
 use crate::operations::Refusal;
+use crate::operations::messages::queries::list_origin::is_kept_by_job;
 use crate::operations::text::words::sentence;
 use crate::service::unused;
 use crate::store::inbox::lists::batches;
+use crate::store::inbox::problems::uncovered::Cause;
 use crate::store::inbox::problems::unused::part_of_recipient;
 use crate::store::inbox::record::list_keys;
 
@@ -22,12 +26,44 @@ const WRONG_NUMBER: &str = "전화번호가 없거나 올바르지 않습니다"
 const UNFIT_CHARACTER: &str = "이모지처럼 문자로 보낼 수 없는 글자가 있습니다";
 
 impl Visit<'_> {
-    /// The heading for all unused input, if there is any.
-    pub(super) fn unused_heading(&self) -> Result<Option<String>, Refusal> {
+    fn unused_inputs(&self) -> Result<Vec<UnusedInput>, Refusal> {
         let operator = self.operator;
         let state_dir = &operator.settings.agent.state_dir;
-        let inputs = unused::all(&*operator.read()?, state_dir, operator.dispatcher.as_ref())?;
+        Ok(unused::all(
+            &*operator.read()?,
+            state_dir,
+            operator.dispatcher.as_ref(),
+        )?)
+    }
+
+    /// The heading for all unused input, if there is any.
+    pub(super) fn unused_heading(&self) -> Result<Option<String>, Refusal> {
+        let inputs = self.unused_inputs()?;
         Ok((!inputs.is_empty()).then(|| self.words.unused_heading(&inputs)))
+    }
+
+    /// Words the card for all unused input.
+    pub(super) fn explain_unused(&self, card: &mut Card) -> Result<(), Refusal> {
+        let inputs = self.unused_inputs()?;
+        let reader = self.operator.read()?;
+        let needs_upload = inputs.iter().map(|input| needs_upload(&reader, input));
+        let needs_upload: Vec<bool> = needs_upload.collect::<Result<_, _>>()?;
+
+        if needs_upload.contains(&false) {
+            card.title = self.words.unused_heading(&inputs);
+        } else if !inputs.is_empty() {
+            card.title = say!(
+                self.words,
+                "Some customers are missing a list’s message",
+                "명단의 메시지를 받지 못하는 고객이 있습니다"
+            );
+            card.advice = say!(
+                self.words,
+                "Upload the list again to send it to them. If they do not need it, mark this as handled.",
+                "그 고객에게도 보내려면 명단을 다시 올려 주세요. 보낼 필요가 없다면 처리 완료로 표시합니다."
+            );
+        }
+        Ok(())
     }
 
     pub(super) fn unused_rows(&self, inputs: &[UnusedInput]) -> Result<Vec<Value>, Refusal> {
@@ -47,7 +83,8 @@ impl Visit<'_> {
             {
                 *shown = masked_by_part(shown, &part);
             }
-            rows.push(context! { list, key, ..self.words.unused_row(input) });
+            let needs_upload = needs_upload(&reader, input)?;
+            rows.push(context! { list, key, needs_upload, ..self.words.unused_row(input) });
         }
         Ok(rows)
     }
@@ -57,6 +94,15 @@ impl Visit<'_> {
 fn list_name(input: &UnusedInput) -> Option<&str> {
     let key = input.dedup_key.as_ref()?;
     key.strip_prefix(list_keys::PREFIX)?.split(':').next()
+}
+
+/// Whether the entry is that of an uncovered list which staff can upload again.
+fn needs_upload(inbox: &Connection, input: &UnusedInput) -> rusqlite::Result<bool> {
+    let Some((key, name)) = input.dedup_key.as_deref().zip(list_name(input)) else {
+        return Ok(false);
+    };
+    let list_key = format!("{}{name}", list_keys::PREFIX);
+    Ok(Cause::of_key(key, &list_key).is_some() && !is_kept_by_job(inbox, name)?)
 }
 
 impl Words {
@@ -135,6 +181,9 @@ fn korean_cause(input: &UnusedInput) -> String {
     }
     if input.cause == UNCOVERED {
         return "일부 행의 메시지를 대신 보내기로 한 명단에서 그 메시지가 취소되었습니다. 이 명단을 다시 올려 주세요".into();
+    }
+    if input.cause == REWORDED {
+        return "일부 행의 메시지를 대신 보내기로 한 명단에서 그 내용이 바뀌었습니다. 이 명단을 다시 올리면 그 고객은 두 내용을 모두 받습니다".into();
     }
     if input.cause == NEEDS_UPDATE {
         return "전에 명단에서 빼서 취소한 행이 있습니다. 다시 보내려면 ‘바뀐 내용 반영’을 선택해 올려 주세요".into();

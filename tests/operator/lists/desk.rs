@@ -1,9 +1,12 @@
 //! Runs one scenario twice: with `send`, and with a job that prints the same file.
 
+use std::io::Write;
+use std::process::Stdio;
+
 use serde_json::Value;
 
 use super::{clinic, codes, json, xlsx};
-use crate::support::{Done, World, side_by_side, wait};
+use crate::support::{Done, World, programs, side_by_side, wait};
 
 pub(super) const REMINDERS: &str = "--at-column=Visit|--before=1d|--at=10:00";
 const ADVERTISER: &str = "advertising = { name = 'Shop', opt_out_number = '080-123-4567' }";
@@ -82,6 +85,38 @@ impl Desk {
         }
         arguments.push(&file);
         self.world.command(&arguments)
+    }
+
+    /// Uploads the file on a terminal, types these answers, and returns all that the terminal shows.
+    pub(super) fn on_terminal(
+        &self,
+        batch: &str,
+        text: &str,
+        flags: &str,
+        answers: &str,
+    ) -> String {
+        let file = self.world.path("list").display().to_string();
+        let mut arguments = vec!["send", &file, "--batch", batch, "--text", text];
+        arguments.extend(flags.split('|').filter(|flag| !flag.is_empty()));
+        let send = self.world.program(&arguments);
+        let words = [send.get_program()].into_iter().chain(send.get_args());
+        let line = Vec::from_iter(words.map(|word| format!("'{}'", word.display()))).join(" ");
+
+        let mut script = programs::command(programs::find("script"));
+        script.envs(
+            send.get_envs()
+                .filter_map(|(name, value)| Some((name, value?))),
+        );
+        script.args(["-qec", &line, "/dev/null"]);
+        let mut child = script
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .spawn()
+            .unwrap();
+        let mut keyboard = child.stdin.take().unwrap();
+        keyboard.write_all(answers.as_bytes()).unwrap();
+
+        String::from_utf8(child.wait_with_output().unwrap().stdout).unwrap()
     }
 
     /// Like [`Self::run`], and goes on without the invalid rows, as a job does by itself. Checks

@@ -122,6 +122,67 @@ fn a_date_against_the_order_of_the_region_decides_nothing() {
 }
 
 #[test]
+fn a_stated_order_of_day_and_month_counts_unless_a_date_contradicts_it() {
+    let desk = desk_in("Europe/Dublin", "IE");
+    let flags = "--at-column=Visit|--at=10:00";
+    let csv = visits(&["06/04/2028"]);
+    says(
+        &desk.write(&csv).run("other", "Hello", flags),
+        65,
+        "--date-order",
+    );
+
+    let day_first = format!("{flags}|--date-order=day-first");
+    expect(&desk, &csv, &day_first, "", "04-06 09:00");
+    expect(
+        &desk,
+        &csv,
+        &format!("{flags}|--date-order=month-first"),
+        "",
+        "06-04 09:00",
+    );
+    let mixed = visits(&["06/04/2028", "05/13/2028"]);
+    expect(&desk, &mixed, &day_first, "2 INVALID_TIME", "05-13 09:00");
+    expect(&in_denver(), &csv, &day_first, "", "04-06 16:00");
+}
+
+#[test]
+fn a_terminal_asks_for_the_order_and_the_list_remembers_it() {
+    let desk = desk_in("Europe/Dublin", "IE");
+    desk.write(&visits(&["06/04/2028"]));
+    let said = desk.on_terminal("a", "Hello", "--at-column=Visit|--at=10:00", "day\ny\n");
+    assert!(
+        said.contains("is 6 April if") && said.contains("Added 1 row"),
+        "{said}"
+    );
+
+    let report = desk
+        .write(&visits(&["06/04/2028", "07/04/2028"]))
+        .send("a", "Hello", "");
+    assert_eq!(
+        report["days"],
+        serde_json::json!({"2028-04-06": 1, "2028-04-07": 1})
+    );
+}
+
+#[test]
+fn a_range_of_days_is_its_start() {
+    let csv = visits(&[
+        "2028-03-24 ~ 2028-03-26",
+        "3/25/2028 - 3/26/2028",
+        "2028-03-24 ~ cancelled",
+    ]);
+    let flags = "--at-column=Visit|--before=1d|--at=11:00";
+    expect(
+        &in_denver(),
+        &csv,
+        flags,
+        "4 INVALID_TIME",
+        "03-23 17:00, 03-24 17:00",
+    );
+}
+
+#[test]
 fn dates_at_midnight_in_utc_are_invalid_where_that_is_the_day_before() {
     let csv = include_str!("field/midnight-utc.csv");
     let flags = "--at-column=Date|--before=1d|--at=10:00";

@@ -427,7 +427,6 @@ fn consent_is_noticed_in_other_words_and_spellings() {
     for top in [
         "name,phone,수신불가",
         "name,phone,SMS",
-        "name,phone,탈퇴여부",
         "name,phone,Opt-out phone",
         ",,수신동의\nname,phone,A",
     ] {
@@ -437,6 +436,8 @@ fn consent_is_noticed_in_other_words_and_spellings() {
             "--where",
         );
     }
+    let left = preview_bytes(&world, format!("name,phone,탈퇴여부\n{rows}"), "hello", &[]);
+    assert_eq!(findings(&left), "3 MARKED_VOID; hello");
     let csv = format!("name,phone,수신거부\n{rows}C,010-2000-0003,Y (010-2000-0003 본인 요청)\n");
     says(&preview_bytes(&world, &csv, "hello", &[]), 65, "--where");
     assert_eq!(

@@ -43,7 +43,11 @@ fn new_and_changed_rows_wait_for_the_end_of_their_lists_hold() {
         &["release", "--operator-hold=other", "--batch", "week"],
     );
     assert_eq!(world.count("HELD"), 3);
-    assert!(run(&world, CONTINUE).contains("week is no longer on hold"));
+    let said = run(&world, CONTINUE);
+    assert!(
+        said.contains("week is no longer on hold") && !said.contains("causes"),
+        "{said}"
+    );
 
     send(&world, &[("Dan", 4, "3 18:00")], &[]);
     assert_eq!(messages(&world).len(), 4);

@@ -128,7 +128,7 @@ fn a_note_holds_the_message_of_a_hidden_or_excluded_row_and_a_status_cancels_it(
 fn a_total_does_not_make_a_count_of_a_column_of_0_and_1() {
     let desk = Desk::new(false);
     desk.write("Name,Phone,SMS\nA,010-2000-0001,0\nB,010-2000-0002,1\nC,010-2000-0003,1\n합계,,2");
-    let report = desk.send("a", "Sale", "--advertising");
+    let report = desk.send("a", "Closed", "");
     assert_eq!(unsent(&report), "2 REFUSES, 5 NOT_A_CUSTOMER");
 }
 

@@ -27,10 +27,6 @@ fn no_row_vanishes_or_gets_the_cells_of_another() {
         ),
         ("Name,Phone,,\nA,010-2000-0001,,\n", &[]),
         (
-            "Name,Phone,Doc\nA,010-2000-0001,X\n\nDoc,Phone,Name\nY,010-2000-0002,B\n",
-            &["4 OTHER_HEADINGS"],
-        ),
-        (
             "Name,Phone\nA,010-2000-0001\nName,Phone\nB,010-2000-0002\n",
             &[],
         ),

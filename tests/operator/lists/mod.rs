@@ -15,6 +15,7 @@ mod formats;
 mod former;
 mod growth;
 mod guesses;
+mod headings;
 mod holds;
 mod households;
 mod lookups;

@@ -260,3 +260,69 @@ fn no_advertisement_goes_to_a_number_that_plainly_refuses_in_a_column_that_is_no
         }
     }
 }
+
+#[test]
+fn a_heading_with_an_unknown_word_never_sends_advertising_without_an_answer_and_never_forbids_one()
+{
+    let subjects = [
+        "advertising",
+        "SMS",
+        "marketing consent",
+        "texts opt-out",
+        "광고 수신",
+        "문자 수신거부",
+    ];
+    let negations = [
+        "Refused {}",
+        "Never {}",
+        "{} unwanted",
+        "Not {}",
+        "{} 안함",
+        "{} 해제",
+        "{} 싫음",
+    ];
+    let mut dice = Rng::with_seed(load::seed("LISTS_SEED", 1));
+    let desk = Desk::new(false);
+
+    for round in 0..load::size(6, 200) {
+        let heading = dice
+            .choice(negations)
+            .unwrap()
+            .replace("{}", dice.choice(subjects).unwrap());
+        let mut answers = dice
+            .choice([["Y", "N"], ["Yes", "No"], ["1", "0"], ["O", "X"]])
+            .unwrap();
+        dice.shuffle(&mut answers);
+        let [agreed, refused] = answers;
+        // The third number says both.
+        desk.write(&format!(
+            "Phone,Consent,{heading}\n010-2000-0001,Y,{agreed}\n010-2000-0002,Y,{refused}\n010-2000-0003,Y,{agreed}\n010-2000-0003,Y,{refused}\n"
+        ));
+
+        let name = format!("sale{round}");
+        let flags = "--advertising|--where=Consent=Y";
+        let unanswered = desk.run(&name, &name, &format!("{flags}|--skip-invalid"));
+        assert_eq!(unanswered.code, 65, "{heading}: {}", unanswered.text());
+
+        let condition = dice
+            .choice([format!("={agreed}"), format!("!={refused}")])
+            .unwrap();
+        let answered = desk.run(
+            &name,
+            &name,
+            &format!("{flags}|--where={heading}{condition}"),
+        );
+        assert_eq!(
+            answered.code,
+            0,
+            "{heading}{condition}: {}",
+            answered.text()
+        );
+        let sql = format!("SELECT recipient FROM outbox WHERE dedup_key GLOB 'batch:{name}:*'");
+        assert_eq!(
+            desk.world.rows("outbox", &sql),
+            "01020000001",
+            "{heading}{condition}"
+        );
+    }
+}

@@ -70,7 +70,7 @@ fn a_no_to_advertising_stops_a_reminder_only_if_that_is_advertising() {
     let cases = [
         ("Promotions", ["Yes", "No"], "", ""),
         ("비고", ["", "광고 수신거부"], "", ""),
-        ("Promotions", ["Yes", "No"], "--advertising", "3 REFUSES"),
+        ("Promotions", ["Yes", "No"], "--advertising|--where=Promotions!=N", "3 REFUSES"),
         ("비고", ["", "수신거부"], "", "3 REFUSES"),
         ("광고수신동의", ["Y", "N"], "--where=광고수신동의=Y", "3 EXCLUDED"),
     ];
@@ -453,7 +453,7 @@ fn a_first_no_in_an_empty_column_costs_only_its_row() {
 fn objections_are_read_as_people_and_exports_write_them() {
     let desk = Desk::new(false);
     let cases: [(&str, &str, &[&str], &[&str]); 6] = [
-        ("Texts", "", &["0"], &["1", "NULL", "-"]),
+        ("Texts", "|--where=Texts!=N", &["0"], &["1", "NULL", "-"]),
         (
             "수신거부",
             "|--where=수신거부!=Y",
@@ -485,7 +485,7 @@ fn objections_are_read_as_people_and_exports_write_them() {
             &["취소(환자)", "취소 - 개인사정", "Late cancel"],
             &["미취소", "Not cancelled"],
         ),
-        ("Message read", "", &[], &["N", "no answer"]),
+        ("Call answered", "", &[], &["N", "no answer"]),
     ];
 
     for (index, (heading, flags, objecting, others)) in cases.into_iter().enumerate() {

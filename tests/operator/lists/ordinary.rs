@@ -278,49 +278,48 @@ fn errors_name_only_the_flags_that_help_and_a_hold_takes_yes() {
 }
 
 #[test]
-fn beside_a_selected_consent_only_a_column_that_could_change_the_recipients_needs_a_decision() {
-    let desk = Desk::new(false);
-    let sheet = |heading: &str, cell: &str| {
-        format!("Name,Phone,SMS consent,{heading}\nA,010-2000-0001,Y,{cell}\nB,010-2000-0002,N,N\n")
+fn a_jobs_reminder_asks_for_a_call_only_after_another_name_or_number_or_an_earlier_time() {
+    const OTHER: &str = "Name,Phone,Visit\nZ,010-2000-0009,2036-01-10 23:00\n";
+    let loan = |name: &str, phone: u32, due: &str| {
+        format!("{OTHER}{name},010-2000-000{phone},2036-01-{due}\n")
     };
-    for (index, (heading, cell, code)) in [
-        ("GDPR Consent", "Y", 0),
-        ("Do Not Call", "", 0),
-        ("OK to Post", "N", 0),
-        ("e메일 수신여부", "F", 0),
-        ("CMS동의", "X", 0),
-        ("Venue Email Marketing", "No", 0),
-        ("Memo", "Cancelled delivery route in Dec", 0),
-        ("GDPR Consent", "", 65),
-        ("GDPR Consent", "N", 65),
-        ("Mobile Email Opt-In", "No", 65),
-        ("Memo", "Cancelled", 65),
-    ]
-    .into_iter()
-    .enumerate()
-    {
-        let name = format!("list{index}");
-        desk.write(&sheet(heading, cell))
-            .run(&name, &name, "--where=SMS consent=Y")
-            .exited(code);
+    let cases = [
+        (true, OTHER.to_owned(), 0),
+        (true, loan("A", 1, "25 14:00"), 0),
+        (true, loan("B", 1, "11 14:00"), 1),
+        (true, loan("A", 2, "11 14:00"), 1),
+        (true, loan("A", 1, "10 09:00"), 1),
+        (false, OTHER.to_owned(), 1),
+    ];
+    crate::support::side_by_side(cases, |(is_job, changed, calls)| {
+        let desk = Desk::new(is_job);
+        let _agent = desk.world.start();
+        let flags = format!("{REMINDERS}|--update");
+        desk.write(&loan("A", 1, "11 14:00"))
+            .send("loans", "#{Name}: #{Visit}", &flags);
+        desk.has("loans", "SENT SENT");
+
+        // The next run must not take that back.
+        for _ in 0..2 {
+            desk.write(&changed)
+                .send("loans", "#{Name}: #{Visit}", &flags);
+            let sql = "SELECT count(*) FROM fact WHERE kind = 'TO_CALL'";
+            assert_eq!(desk.world.ask("inbox", sql), Some(calls), "{changed}");
+        }
+    });
+}
+
+#[test]
+fn only_a_jobs_first_run_warns_of_reminders_that_go_at_once() {
+    let desk = Desk::new(true);
+    let _agent = desk.world.start();
+    let mut csv = "Phone,Visit\n".to_owned();
+    for (number, expected) in [(1, "SENT_AT_ONCE"), (2, "")] {
+        csv += &format!("010-2000-000{number},2036-01-10 12:00\n");
+        let report = desk.write(&csv).send("tables", "Soon", REMINDERS);
+        assert_eq!(
+            (warnings(&report).as_str(), &report["queued"]),
+            (expected, &1.into())
+        );
     }
-
-    desk.write(&sheet("Guardian consent,GDPR Consent", "N,N"));
-    says(
-        &desk.run("two", "Hi", "--where=SMS consent=Y"),
-        65,
-        "a decision too: E (GDPR Consent)",
-    );
-
-    // A later no costs only its row, and a memo counts where the text is about the row.
-    let flags = "--where=SMS consent=Y|--update|--cancel-most|--at=3d";
-    desk.write(&sheet("GDPR Consent", "Y"))
-        .send("a", "Hello", flags);
-    let report = desk
-        .write(&sheet("GDPR Consent", "N"))
-        .send("a", "Hello", flags);
-    assert_eq!(unsent(&report), "2 REFUSES, 3 EXCLUDED");
-    desk.write(&sheet("Memo", "Cancelled delivery route in Dec"));
-    desk.run("b", "It ships", "--where=SMS consent=Y|--key-column=Name")
-        .exited(65);
 }

@@ -1,5 +1,5 @@
 //! What becomes of a row that was left to another list, when its own text is corrected, or when that
-//! list is cancelled.
+//! list is cancelled or reworded.
 
 use std::time::Duration;
 
@@ -20,7 +20,7 @@ fn two_classes(desk: &Desk, time_of_a: &str, time_of_b: &str) {
 fn needs_attention(desk: &Desk) -> bool {
     let trouble = desk.world.command(&["queue", "--trouble"]).unwrapped();
     let list = desk.world.exits(0, &["batch", "b"]);
-    let is_listed = trouble.contains("batch:b:uncovered");
+    let is_listed = trouble.contains("batch:b:uncovered") || trouble.contains("batch:b:reworded");
     assert_eq!(
         list.contains("upload this list again"),
         is_listed,
@@ -48,15 +48,10 @@ fn an_update_of_its_own_text_compares_the_row_again() {
 }
 
 #[test]
-fn it_stays_left_out_once_its_list_has_gone_or_if_only_the_other_list_changes() {
+fn it_stays_left_out_once_its_list_has_gone() {
     let desk = Desk::new(false);
     let _agent = desk.world.start();
     two_classes(&desk, "--at=15:00", "--at=11:00");
-    desk.write(&patients(1..4))
-        .send("a", "Class on Monday", "--update");
-    let report = desk.write(&patients(3..6)).send("b", "Class", "--update");
-    assert_eq!(unsent(&report), "2 IN_OTHER_BATCH");
-
     desk.world.skip(2 * HOUR);
     desk.has("b", "SENT SENT");
     let report = desk.send("b", "Class on Sunday", "--update");
@@ -194,4 +189,72 @@ fn the_attention_ends_with_the_lists_deadline() {
 
     desk.world.skip(3 * HOUR);
     assert!(!needs_attention(&desk));
+}
+
+#[test]
+fn rewording_the_other_list_needs_attention_until_an_upload_sends_the_row() {
+    let visit = |number| format!("P{number},010-2000-000{number},2036-01-15 14:00\n");
+    let sheet = |numbers: [u32; 3]| "Name,Phone,Visit\n".to_owned() + &numbers.map(visit).concat();
+    crate::support::side_by_side([LATER, REMINDERS], |times| {
+        let desk = Desk::new(false);
+        let _agent = desk.world.start();
+        let reword = |text| desk.write(&sheet([1, 2, 3])).send("a", text, "--update");
+        let repeat =
+            || desk.write(&sheet([3, 4, 5])).send("b", "No class", times)["queued"].clone();
+        desk.write(&sheet([1, 2, 3])).send("a", "No class", times);
+        assert_eq!(repeat(), 2);
+
+        reword("No  class");
+        assert!(!needs_attention(&desk));
+
+        // A rewording that is undone leaves nothing to send.
+        reword("Class A takes place");
+        reword("No class");
+        assert_eq!(repeat(), 0);
+
+        reword("Class A takes place");
+        assert!(needs_attention(&desk));
+        desk.world
+            .exits(0, &["release", "--now", "--batch=a", "--yes"]);
+        desk.has("a", "SENT SENT SENT");
+        assert_eq!(repeat(), 1);
+        assert!(!needs_attention(&desk));
+        assert_eq!(repeat(), 0);
+    });
+}
+
+#[test]
+fn a_job_never_sends_the_row_of_a_reworded_message() {
+    let desk = Desk::new(true);
+    let _agent = desk.world.start();
+    two_classes(&desk, LATER, LATER);
+    desk.write(&patients(1..4)).send("a", "New", "--update");
+
+    let report = desk.write(&patients(3..7)).send("b", "Class", "--update");
+    assert_eq!(
+        (unsent(&report).as_str(), &report["queued"]),
+        ("2 IN_OTHER_BATCH", &1.into())
+    );
+    assert!(needs_attention(&desk));
+    desk.world.exits(0, &["handled", "--unused"]);
+    assert!(!needs_attention(&desk));
+}
+
+#[test]
+fn a_row_whose_text_may_have_gone_before_the_rewording_stays_left_out() {
+    let desk = Desk::new(false);
+    let agent = desk.world.start();
+    two_classes(&desk, LATER, LATER);
+    desk.has("a", "PENDING PENDING PENDING");
+    agent.stop();
+    super::restores::back_up(&desk.world, "backup");
+    desk.world.lose_disk();
+    super::restores::restore(&desk.world, "backup");
+    let _agent = desk.world.start();
+    desk.has("a", "HELD HELD HELD");
+
+    desk.write(&patients(1..4)).send("a", "New", "--update");
+    assert!(!needs_attention(&desk));
+    let report = desk.write(&patients(3..6)).send("b", "Class", "");
+    assert_eq!(unsent(&report), "2 IN_OTHER_BATCH");
 }

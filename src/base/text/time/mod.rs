@@ -28,6 +28,7 @@ pub(crate) use self::error::TimeError;
 pub(crate) use self::export::{after_dummy_date, date_of_utc_midnight, with_full_year};
 pub(crate) use self::numeric::DateOrder;
 pub(crate) use self::of_day::time_of_day;
+pub(crate) use self::span::without_last_day;
 pub(crate) use self::zone::zone_in;
 use super::normalize;
 use super::pattern::{captures, number};

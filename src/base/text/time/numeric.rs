@@ -1,15 +1,23 @@
 //! Dates in a list that have no year in front, such as `12/28` and `4.3.2036`. Either number may be
 //! the month.
 
+use serde::{Deserialize, Serialize};
+
 use crate::base::text::pattern::{captures, is_match, number};
 
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, clap::ValueEnum)]
+#[serde(rename_all = "kebab-case")]
 pub(crate) enum DateOrder {
     MonthFirst,
     DayFirst,
 }
 
 impl DateOrder {
+    /// Reads `day-first` or `month-first`.
+    pub(crate) fn parse(name: &str) -> Option<Self> {
+        clap::ValueEnum::from_str(name, true).ok()
+    }
+
     /// The order of a column's dates: that of its unambiguous dates, if it has some and they all
     /// agree.
     pub(crate) fn of_column<'a>(cells: impl Iterator<Item = &'a str>) -> Option<Self> {

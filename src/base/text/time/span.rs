@@ -1,14 +1,45 @@
-//! A span of time in a cell, such as `14:00~14:30`. It means its start.
+//! A span of time or of days in a cell, such as `14:00~14:30`. It means its start.
 
-use jiff::{SignedDuration, Timestamp};
+use jiff::{SignedDuration, Timestamp, ZonedDateTime};
 
-use super::of_day;
+use super::cell::{fold, in_cell};
+use super::{TimeError, of_day};
 use crate::base::text::pattern::{captures, is_match};
 
 const HALF_A_DAY: SignedDuration = SignedDuration::from_hours(12);
 /// The longest span that passes noon on a 12-hour clock, such as `11:30-01:00`. In a longer one,
 /// the second time is an offset from UTC.
 const LENGTH_MAX: SignedDuration = SignedDuration::from_hours(4);
+
+/// Removes the end of a range of days, such as `2027-03-26 ~ 2027-03-28` or `3/26-3/28`.
+pub(crate) fn without_last_day<'a>(text: &'a str, now: &ZonedDateTime) -> &'a str {
+    // Most cells have one ISO date and time, and the patterns are slow.
+    if text.bytes().all(|byte| b"0123456789-: ".contains(&byte)) && !text.contains(" - ") {
+        return text;
+    }
+
+    let Some(found) = captures!(
+        r"^(.+?) ?(?:[~〜∼～–—]| - | to |부터) ?(.+?)(?:까지| ?\(\d.*)?$",
+        text
+    )
+    .or_else(|| captures!(r"^([^-]+[/.][^-]+)-([^-]+)$", text)) else {
+        return text;
+    };
+    let (start, end) = (&text[..found[1].len()], fold(&found[2]));
+
+    // The end may omit the year or the month. After a time of day, `14.30` is a time too.
+    let is_short = is_match!(r"^\d\d?(일|([-./] ?\d\d?){1,2}\.?)( ?\(.+\))?$", &end);
+    let is_day = is_short && !start.contains(':')
+        || matches!(
+            in_cell(&end, None, None, now),
+            Ok(_) | Err(TimeError::AmbiguousCell)
+        );
+    if is_day && !is_match!(r"^\d\d?\.\d\d ?[ap]m", &end) {
+        start.trim_end()
+    } else {
+        text
+    }
+}
 
 /// Removes the end of the span from a text in lower case. Returns `None` if it has no span.
 pub(super) fn without_end(text: &str) -> Option<String> {

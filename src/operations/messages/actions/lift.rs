@@ -204,7 +204,16 @@ impl Causes {
 
     /// Adds the most frequent causes to a release's response, and to its summary if there are
     /// several.
-    pub(super) fn summarize(self, changed: &mut Changed) {
+    pub(super) fn summarize(mut self, changed: &mut Changed) {
+        // A list's later rows inherit the hold that its first messages have under the operator's note.
+        let inherited = (ReasonCode::ListHold.as_str(), None);
+        if self.0.values().filter(|one| one.note.is_some()).count() == 1
+            && let Some(rows) = self.0.remove(&inherited)
+            && let Some(own) = self.0.values_mut().find(|one| one.note.is_some())
+        {
+            own.count += rows.count;
+        }
+
         let total = self.0.len();
         let (lifted, counts) = self.most_frequent();
         changed.lifted = lifted;

@@ -174,13 +174,23 @@ impl CellFormat {
         }
 
         let text = format.try_format(number, &self.options).ok()?;
-        let is_negative_zero = number < 0.0
-            && format.sections().len() == 1
-            && !text.contains(|c| ('1'..='9').contains(&c));
-        if is_negative_zero {
-            format.try_format(0.0, &self.options).ok()
-        } else {
+        if number >= 0.0 {
+            return Some(text);
+        }
+
+        let is_zero = !text.contains(|c| ('1'..='9').contains(&c));
+        if is_zero && format.sections().len() == 1 {
+            return format.try_format(0.0, &self.options).ok();
+        }
+
+        // A colour does not reach the customer, so the number needs a mark that a positive one lacks.
+        let positive = format.try_format(-number, &self.options).ok()?;
+        let is_mark =
+            |c: char| !c.is_numeric() && !" .,%$€£¥₩원".contains(c) && !positive.contains(c);
+        if is_zero || text.contains(is_mark) || text.trim_start().starts_with('-') {
             Some(text)
+        } else {
+            Some(format!("-{}", text.trim_start()))
         }
     }
 

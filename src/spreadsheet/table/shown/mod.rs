@@ -32,3 +32,6 @@ pub(crate) fn read(bytes: &[u8], region: Region) -> io::Result<Vec<Sheet>> {
 fn is_visible(sheet: &calamine::Sheet) -> bool {
     sheet.typ == SheetType::WorkSheet && sheet.visible == SheetVisible::Visible
 }
+
+#[cfg(test)]
+mod tests;

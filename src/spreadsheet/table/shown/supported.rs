@@ -1,5 +1,5 @@
 //! The number formats that are known to come out as in a spreadsheet. `docs/operators/reminders.md`
-//! states the set, and `tests/operator/lists/formats.rs` compares it with LibreOffice.
+//! outlines the set, and `tests/operator/lists/formats.rs` compares it with LibreOffice.
 //!
 //! Each section of a format code is reduced to its *shape*: its symbols, with `§` for literal text.
 //! The format is supported if every shape matches a known pattern for a number, a date or a time.

@@ -12,10 +12,11 @@ use super::is_visible;
 use crate::base::text::limits::invalid;
 use crate::model::recipient::Region;
 use crate::spreadsheet::table::sheet::{Flaw, Merge, Sheet, Usage};
-use crate::spreadsheet::table::workbook::{check_xls_area, unreadable, xls_records};
+use crate::spreadsheet::table::workbook::{
+    END, ROW_OF_NUMBERS, check_xls_area, unreadable, word, xls_records,
+};
 
 const EXCEL_97: u16 = 0x0600;
-const END: u16 = 0x000a;
 const SHEET: u16 = 0x0085;
 const FORMAT: u16 = 0x041e;
 const STYLE: u16 = 0x00e0;
@@ -28,7 +29,6 @@ const CALCULATE_ON_LOAD: u16 = 0x02;
 const MERGED_CELLS: u16 = 0x00e5;
 const ROW: u16 = 0x0208;
 const ROW_IS_HIDDEN: u16 = 0x20;
-const ROW_OF_NUMBERS: u16 = 0x00bd;
 /// Formula, LabelSst, Number, Label and RK records, which start with a row, a column and a style.
 const CELLS: [u16; 5] = [FORMULA, 0x00fd, 0x0203, 0x0204, 0x027e];
 
@@ -177,12 +177,4 @@ fn format_code(record: &[u8]) -> String {
             .0
             .into_owned(),
     }
-}
-
-/// The little-endian 16-bit word at an offset, or 0 beyond the end.
-fn word(bytes: &[u8], offset: usize) -> u16 {
-    bytes
-        .get(offset..)
-        .and_then(<[u8]>::first_chunk)
-        .map_or(0, |word| u16::from_le_bytes(*word))
 }

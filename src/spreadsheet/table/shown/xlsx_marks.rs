@@ -58,9 +58,11 @@ impl BookMarks {
             defined_formats: defined_formats(archive)?,
             ..Self::default()
         };
-        for_each_element(archive, "xl/workbook.xml", "calcPr", |element| {
-            book.zeros_are_placeholders = flag(element, "fullCalcOnLoad") == Some(true);
-            book.results_are_stale = flag(element, "calcCompleted") == Some(false);
+        for_each_element(archive, "xl/workbook.xml", |name, element| {
+            if name == "calcPr" {
+                book.zeros_are_placeholders = flag(element, "fullCalcOnLoad") == Some(true);
+                book.results_are_stale = flag(element, "calcCompleted") == Some(false);
+            }
         })?;
         Ok(book)
     }
@@ -163,37 +165,21 @@ impl BookMarks {
 fn defined_formats(archive: &mut Archive<'_>) -> io::Result<BTreeSet<u32>> {
     let mut ids = BTreeSet::new();
     let mut is_in_list = false;
-    if archive.index_for_name("xl/styles.xml").is_some() {
-        for_each_event(archive, "xl/styles.xml", |event| {
-            let (Event::Start(element) | Event::Empty(element)) = event else {
-                return;
-            };
-            match element.local_name().as_ref() {
-                "numFmt" if is_in_list => ids.extend(number::<u32>(element, "numFmtId")),
-                name => is_in_list = name == "numFmts",
-            }
-        })?;
-    }
+    for_each_element(archive, "xl/styles.xml", |name, element| match name {
+        "numFmt" if is_in_list => ids.extend(number::<u32>(element, "numFmtId")),
+        name => is_in_list = name == "numFmts",
+    })?;
     Ok(ids)
 }
 
-/// The indexes of the `item` elements that contain a `strike`. Empty if the archive lacks `path`.
+/// The indexes of the `item` elements that contain a `strike`.
 fn struck_items(archive: &mut Archive<'_>, path: &str, item: &str) -> io::Result<BTreeSet<u32>> {
     let mut found = BTreeSet::new();
     let mut count = 0_u32;
-    if archive.index_for_name(path).is_some() {
-        for_each_event(archive, path, |event| {
-            let (Event::Start(element) | Event::Empty(element)) = event else {
-                return;
-            };
-            match element.local_name().as_ref() {
-                "strike" if flag(element, "val") != Some(false) => {
-                    found.extend(count.checked_sub(1))
-                }
-                name => count += u32::from(name == item),
-            }
-        })?;
-    }
+    for_each_element(archive, path, |name, element| match name {
+        "strike" if flag(element, "val") != Some(false) => found.extend(count.checked_sub(1)),
+        name => count += u32::from(name == item),
+    })?;
     Ok(found)
 }
 
@@ -225,22 +211,17 @@ fn cells_of(range: &str) -> impl Iterator<Item = (u32, u32)> + use<> {
 fn sheet_path(archive: &mut Archive<'_>, name: &str) -> io::Result<String> {
     let mut id = None;
     let mut target = None;
-    for_each_element(archive, "xl/workbook.xml", "sheet", |sheet| {
-        if attribute(sheet, "name").as_deref() == Some(name) {
+    for_each_element(archive, "xl/workbook.xml", |kind, sheet| {
+        if kind == "sheet" && attribute(sheet, "name").as_deref() == Some(name) {
             id = attribute(sheet, "id");
         }
     })?;
 
-    for_each_element(
-        archive,
-        "xl/_rels/workbook.xml.rels",
-        "Relationship",
-        |link| {
-            if attribute(link, "Id") == id {
-                target = attribute(link, "Target");
-            }
-        },
-    )?;
+    for_each_element(archive, "xl/_rels/workbook.xml.rels", |kind, link| {
+        if kind == "Relationship" && attribute(link, "Id") == id {
+            target = attribute(link, "Target");
+        }
+    })?;
 
     let target = target.ok_or_else(|| unreadable(()))?;
     match target.strip_prefix('/') {
@@ -249,17 +230,20 @@ fn sheet_path(archive: &mut Archive<'_>, name: &str) -> io::Result<String> {
     }
 }
 
+/// Visits each element with its name. Does nothing if the archive lacks `path`.
 fn for_each_element(
     archive: &mut Archive<'_>,
     path: &str,
-    name: &str,
-    mut visit: impl FnMut(&BytesStart<'_>),
+    mut visit: impl FnMut(&str, &BytesStart<'_>),
 ) -> io::Result<()> {
-    for_each_event(archive, path, |event| match event {
-        Event::Start(element) | Event::Empty(element) if element.local_name().as_ref() == name => {
-            visit(element)
+    if archive.index_for_name(path).is_none() {
+        return Ok(());
+    }
+
+    for_each_event(archive, path, |event| {
+        if let Event::Start(element) | Event::Empty(element) = event {
+            visit(element.local_name().as_ref(), element);
         }
-        _ => {}
     })
 }
 

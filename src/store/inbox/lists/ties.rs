@@ -24,6 +24,10 @@ crate::base::named::named_enum! {
     TieKind {
         /// The list has left out a row, because the message was waiting, or could be resent.
         ReliedOn = "ELSEWHERE_RELIED_ON",
+        /// An update has since replaced the text to which the list has left a row. That text has not gone.
+        Reworded = "ELSEWHERE_REWORDED",
+        /// The same, but the replaced text may have gone.
+        RewordedInDoubt = "ELSEWHERE_REWORDED_IN_DOUBT",
         /// The list has held the message, for this cause. No upload does that a second time.
         Cancelled = "ELSEWHERE_CANCELLED",
         Moved = "ELSEWHERE_MOVED",
@@ -54,7 +58,7 @@ impl Tie {
     }
 }
 
-/// The ties of the unsent messages whose keys begin with `prefix`.
+/// The ties of the messages whose keys begin with `prefix`. Nobody relies on one that was sent.
 pub(crate) fn with_prefix(inbox: &Connection, prefix: &str, kind: TieKind) -> Result<Vec<Tie>> {
     let read = |row: &rusqlite::Row<'_>| {
         Ok(Tie {
@@ -68,9 +72,9 @@ pub(crate) fn with_prefix(inbox: &Connection, prefix: &str, kind: TieKind) -> Re
     inbox
         .prepare_cached(&format!(
             "SELECT * FROM mark WHERE dedup_key >= ?1 AND dedup_key < ?1 || '~' AND kind = ?2
-                AND NOT EXISTS (SELECT 1 FROM inbox WHERE source IN ({SOURCES}) AND inbox.dedup_key = mark.dedup_key AND status = 'SENT')"
+                AND NOT (?3 AND EXISTS (SELECT 1 FROM inbox WHERE source IN ({SOURCES}) AND inbox.dedup_key = mark.dedup_key AND status = 'SENT'))"
         ))?
-        .query_map([prefix, kind.as_str()], read)?
+        .query_map(params![prefix, kind.as_str(), kind == TieKind::ReliedOn], read)?
         .collect()
 }
 

@@ -5,7 +5,7 @@ use minijinja::context;
 use minijinja::value::Value;
 
 use super::statuses::is_about;
-use crate::lists::{ListOptions, ListReport, Survey};
+use crate::lists::{ListOptions, Survey};
 use crate::web::page::Visit;
 use crate::web::page::words::say;
 
@@ -103,29 +103,5 @@ impl Visit<'_> {
         } else {
             None
         }
-    }
-
-    /// Why an advertisement would reach customers who have not agreed.
-    pub(super) fn lack_of_consent(
-        &self,
-        form: &ListOptions,
-        report: &ListReport,
-    ) -> Option<String> {
-        if let Some(column) = &report.outlook.overruled_column {
-            return Some(say!(
-                self.words,
-                "{column} says that some of these customers have refused, so they cannot get advertising. Tick only the values that give consent, and do not send regardless of this column.",
-                "‘{column}’ 열에 수신 거부로 적힌 고객에게는 광고를 보낼 수 없습니다. 동의한 값만 고르고, ‘이 열과 상관없이 보내기’는 해제해 주세요."
-            ));
-        }
-
-        let column = self
-            .chosen_column()
-            .filter(|name| form.advertising && form.ignored.iter().any(|one| one == name))?;
-        Some(say!(
-            self.words,
-            "{column} has the consent, so tick its values that give it, and do not send regardless of this column.",
-            "‘{column}’ 열은 광고 수신 동의 열입니다. 동의한 값을 고르고, ‘이 열과 상관없이 보내기’는 해제해 주세요."
-        ))
     }
 }

@@ -7,7 +7,7 @@ use minijinja::value::{Serde, Value};
 use onceward_wire::Answer;
 
 use super::{remedies, statuses};
-use crate::base::text::time;
+use crate::base::text::time::{self, DateOrder};
 use crate::lists::{DEFAULT_KIND, ListError, ListOptions, RowRemark, Survey};
 use crate::model::remark_code;
 use crate::operations::Refusal;
@@ -65,6 +65,7 @@ impl Visit<'_> {
             rows => self.row_remarks(&problems),
             objecting => Serde(remedies::objecting_columns(&survey, &problems)),
             has_wrong_day => problems.iter().any(|one| one.remark.code == remark_code::WRONG_DAY),
+            needs_order => problems.iter().any(RowRemark::needs_date_order),
             has_refusals => problems.iter().any(|one| remedies::is_refusal(&one.remark)),
             needs_key => form.before.is_none() && problems.iter().any(|one| one.remark.code == "COLLISION"),
             keys => form.key_columns.clone(),
@@ -198,6 +199,7 @@ impl Visit<'_> {
             text: field("text"),
             subject: field("subject"),
             at: field("at"),
+            date_order: self.field("date_order").and_then(DateOrder::parse),
             before: field("before"),
             expires: field("deadline").or_else(|| field("expires")),
             update: field("update").is_some(),

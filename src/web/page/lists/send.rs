@@ -84,11 +84,7 @@ impl Visit<'_> {
             return self.form_with_error(&form, file, Kind::BadData, context! { error });
         }
 
-        // A confirmation comes from a preview that has passed this check.
         let report = upload(&form)?;
-        if let (Some(error), None) = (self.lack_of_consent(&form, &report), confirmation) {
-            return self.form_with_error(&form, file, Kind::BadData, context! { error });
-        }
         if report.is_stopped_by_rows() {
             let problems = Some((report.invalid, report.problems));
             return self.columns_form(&form, file, problems, context! { is_stopped => true });

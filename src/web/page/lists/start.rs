@@ -88,6 +88,11 @@ impl Visit<'_> {
             ignored: Vec::new(),
             ..like.unwrap_or_default()
         });
+        // A waiting notice is usually uploaded again to correct it. A file that is added to it is no update.
+        if !is_new && self.field("which").is_none() {
+            let counts = self.run(&ShowBatch::of(&form.batch))?.counts;
+            form.update |= counts.waiting + counts.held > 0;
+        }
         let survey = form.survey(self.operator, &file.bytes, &BTreeSet::new())?;
 
         if is_new {

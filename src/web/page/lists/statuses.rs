@@ -28,6 +28,8 @@ pub(super) struct Question<'a> {
     number: usize,
     pub(super) name: &'a str,
     pub(super) is_consent: bool,
+    /// Each value is shown with the heading, which may turn its meaning around.
+    is_unclear: bool,
     /// Whether the column is a status. Any other is folded away, and its new values are sent.
     is_status: bool,
     /// The form has a condition on the column, or ignores it.
@@ -174,6 +176,7 @@ pub(super) fn questions<'a>(form: &'a ListOptions, survey: &'a Survey) -> Vec<Qu
             number: all.len(),
             name: &column.name,
             is_consent: column.is_consent,
+            is_unclear: column.is_consent && column.is_unclear,
             is_status,
             is_answered: has_answers || is_ignored,
             choices,

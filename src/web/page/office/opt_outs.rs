@@ -302,6 +302,14 @@ impl Visit<'_> {
                     "조건을 ‘열=값’이나 ‘열!=값’처럼 적어 주세요."
                 )
             }
+            ListError::OtherTable(place) => {
+                let row = place.replacen("sheet", "시트", 1).replacen("row ", "", 1);
+                say!(
+                    self.words,
+                    "{error}",
+                    "{row}행부터 열 구성이 다른 표가 시작됩니다. 첫 표와 열을 맞추거나 따로 올려 주세요."
+                )
+            }
             ListError::SplitNumber(_) => {
                 say!(
                     self.words,

@@ -7,7 +7,7 @@ use super::{
 
 const WHO: &str = "Choose the column that says who has agreed";
 const WHEN: &str = "at one time, or by the dates in Visit";
-const NOT_TO_REFUSERS: &str = "they cannot get advertising";
+const NOT_TO_REFUSERS: &str = "wants no such messages";
 
 /// Ann, Bob and Cho, with further cells.
 fn members(headings: &str, cells: [&str; 3]) -> String {
@@ -21,14 +21,15 @@ fn sale(form: Screen<'_>) -> Screen<'_> {
 }
 
 #[test]
-fn the_page_asks_where_the_consent_is_and_proposes_only_a_column_that_it_knows() {
+fn the_page_asks_where_the_consent_is_and_proposes_only_a_column_about_advertising() {
     let page = shop();
     let browser = owner(&page);
     for (heading, proposed) in [
         ("Coupons", ""),
         ("Guardian consent", ""),
         ("Email consent", ""),
-        ("SMS consent", "SMS consent"),
+        ("SMS consent", ""),
+        ("Marketing consent", "Marketing consent"),
     ] {
         let form = upload(&browser, &members(heading, ["Yes", "No", "Yes"]));
         assert_eq!(form.values("consent"), [proposed]);
@@ -74,6 +75,7 @@ fn a_chosen_column_is_read_as_consent_also_in_later_uploads() {
     let again = upload_again(&browser, &later);
     assert_eq!(again.values("consent"), ["이벤트 안내"]);
     again
+        .click("update")
         .set("text", "Sale")
         .set("consent", "*")
         .next()
@@ -98,11 +100,12 @@ fn the_chosen_column_cannot_be_passed_although_nobody_refuses_in_it() {
     let page = shop();
     let browser = owner(&page);
     let form = sale(upload(&browser, &members("Consent", ["Y", "", "Y"])));
+    let form = form.set("consent", "Consent");
 
     form.clone()
         .click("ignored")
         .next()
-        .says("Consent has the consent");
+        .says("that give consent");
     form.click("Consent=Y").next().says("Send 2 messages now?");
 }
 
@@ -119,11 +122,7 @@ fn nothing_passes_a_plain_refusal_in_a_second_column() {
         form.click("SMS consent=Y")
     };
 
-    for (heading, no) in [
-        ("Marketing consent", "N"),
-        ("수신거부일", "2026-12-01"),
-        ("SMS/카톡 수신동의", "N"),
-    ] {
+    for (heading, no) in [("Marketing consent", "N"), ("수신거부일", "2026-12-01")] {
         form(heading, no)
             .click(heading)
             .next()
@@ -172,14 +171,15 @@ fn a_notice_that_becomes_advertising_asks_for_its_ticks_again() {
         .write("Closed", "notice")
         .set("at", "15:00");
     let preview = form.click("Consent=Y").click("Consent=").next();
-    sale(preview.press("edit")).next().says("that give consent");
+    let advertise = |form| sale(form).set("consent", "Consent").next();
+    advertise(preview.press("edit")).says("that give consent");
     preview.press("confirm");
     wait_for(world, "PENDING", "1 2 3");
 
-    let again = upload_again(&browser, &csv).click("update");
+    let again = upload_again(&browser, &csv);
     let reworded = again.clone().write("Closed on Friday", "notice");
     reworded.next().says("Apply 3 changes?");
-    let asked = sale(again).next().says("that give consent");
+    let asked = advertise(again).says("that give consent");
     assert_eq!(asked.values("sends"), [""; 0]);
     asked.click("Consent=Y").next().press("confirm");
     wait_for(world, "CANCELLED", "2");
@@ -219,4 +219,58 @@ fn advertising_asks_whether_to_keep_a_proposed_column_of_dates() {
     // The list has its column now.
     let again = upload_again(&browser, &csv).set("consent", "*");
     assert_eq!(again.next().lacks(WHEN).status, 200);
+}
+
+#[test]
+fn a_column_that_refuses_in_words_is_asked_about_beside_the_chosen_one() {
+    let page = shop();
+    let browser = owner(&page);
+    let csv = members(
+        "문자수신동의,이벤트·혜택",
+        ["동의,동의", "동의,미동의", "동의,거부"],
+    );
+    let form = sale(upload(&browser, &csv)).set("consent", "문자수신동의");
+
+    let asked = form
+        .click("문자수신동의=동의")
+        .next()
+        .says("(이벤트·혜택) may say who has agreed");
+    asked
+        .click("이벤트·혜택=동의")
+        .next()
+        .says("Send 1 message now?");
+    let notice = upload(&browser, &csv).write("Closed", "notice");
+    notice
+        .click("문자수신동의=동의")
+        .next()
+        .says("Send 3 messages now?");
+}
+
+#[test]
+fn under_a_partly_known_heading_the_tick_says_who_has_agreed() {
+    let page = shop();
+    let (world, browser) = (&page.world, owner(&page));
+    let csv = members("Refused advertising", ["Y", "N", "N"]);
+    let asked = sale(upload(&browser, &csv)).set("consent", "*").next();
+    let asked = asked
+        .says("Which of these mean that the customer has agreed")
+        .says("Refused advertising: N");
+
+    let ticked = asked
+        .set("consent", "Refused advertising")
+        .click("Refused advertising=N");
+    ticked
+        .set("at", "15:00")
+        .next()
+        .lacks("have refused")
+        .press("confirm");
+    wait_for(world, "PENDING", "2 3");
+    upload_again(&browser, &csv)
+        .next()
+        .says("Nothing new to send");
+
+    let notice =
+        upload_new(&browser, &members("문자 수신 안함", ["Y", "N", "N"])).write("Closed", "notice");
+    let preview = notice.click("문자 수신 안함=N").next();
+    assert_eq!(preview.gist(), "2 messages · Now · Notice");
 }

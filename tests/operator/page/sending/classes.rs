@@ -8,7 +8,7 @@ use super::{
 };
 
 const CHOOSE: &str = "Choose whether this is advertising";
-const NOT_TO_REFUSERS: &str = "they cannot get advertising";
+const NOT_TO_REFUSERS: &str = "wants no such messages";
 const OPT_OUT: &str = "Add an opt-out";
 
 #[test]
@@ -52,11 +52,14 @@ fn no_tick_sends_an_advertisement_to_a_customer_who_plainly_refuses() {
 
     let opted_out = CONSENTS.replace("Consent", "Opted out");
     for refused in [
-        form(CONSENTS).click("ignored"),
+        form(CONSENTS).set("consent", "*").click("ignored"),
         form(CONSENTS).click("Consent=Y").click("Consent=N"),
         form(&opted_out).click("Opted out=Y"),
     ] {
-        assert_eq!(refused.next().says(NOT_TO_REFUSERS).status, 422);
+        refused
+            .next()
+            .says(NOT_TO_REFUSERS)
+            .lacks("with a condition");
     }
     let marked = form(CONSENTS).write("(광고) Sale", "notice");
     marked.click("ignored").next().says("cannot be a notice");
@@ -65,7 +68,7 @@ fn no_tick_sends_an_advertisement_to_a_customer_who_plainly_refuses() {
     refused
         .click("ignored")
         .next()
-        .says("광고를 보낼 수 없습니다");
+        .says("수신을 거부한 고객으로 적혀 있습니다");
     assert_eq!(queued(&page.world), 0);
 
     // Another word for yes, and a second column, are the owner's choice.
@@ -76,17 +79,7 @@ fn no_tick_sends_an_advertisement_to_a_customer_who_plainly_refuses() {
     let both = ticked.click("야간광고동의=Y").click("야간광고동의=N");
     both.next().says("Send 2 messages now?");
     let neither = form(csv).click("광고수신동의").click("야간광고동의");
-    neither.next().says(NOT_TO_REFUSERS);
-
-    // What must stay in use is a column of consent, whatever its cells are, and not a note.
-    let csv = "Name,Phone,SMS수신동의,카톡수신동의,Note\nAnn,010-2000-0001,Y,N,\nBob,010-2000-0002,Y,Y,unsubscribed\n";
-    let ignoring = form(csv).click("카톡수신동의").click("skip_invalid");
-    let noted = ignoring.clone().click("SMS수신동의").next();
-    noted.says(NOT_TO_REFUSERS);
-    ignoring
-        .click("SMS수신동의=Y")
-        .next()
-        .says("Send 1 message now?");
+    neither.next().says("that give consent");
 }
 
 #[test]

@@ -76,7 +76,8 @@ fn a_list_whose_rows_were_left_to_a_cancelled_one_says_so_until_it_is_uploaded_a
 
     world.exits(0, &["cancel", "--batch=first"]);
     list().says("upload this list again");
-    Screen::open(&browser, "/").lacks("Nothing needs attention");
+    let home = Screen::open(&browser, "/").says("Upload again");
+    home.lacks("could not be queued").lacks("both texts");
 
     upload_again(&browser, &second).next().press("confirm");
     wait_for(world, "PENDING", "3 4 5");
@@ -95,6 +96,7 @@ fn a_file_that_belongs_under_another_name_has_a_button_for_that() {
     // Enter must preview what was typed, and not drop it.
     assert!(refused.html.find(">Preview<").unwrap() < refused.html.find("name=\"which\"").unwrap());
     let added = refused.says("Add this file to “members”").press("which");
+    assert_eq!(added.values("update"), [""; 0]);
     added.next().says("Schedule 1 message?").press("confirm");
     wait_for(world, "PENDING", "1 2 3 4");
 }
@@ -114,4 +116,28 @@ fn a_preview_that_another_list_has_outdated_says_so_in_korean() {
     wait_for(&page.world, "SENT", "1 2 3");
 
     stale.press("confirm").says("다른 명단이 바뀌어");
+}
+
+#[test]
+fn after_a_rewording_home_says_that_an_upload_sends_both_texts() {
+    let page = shop();
+    let (world, browser) = (&page.world, owner(&page));
+    let second = MEMBERS.replace("0001", "0004").replace("0002", "0005");
+    for (name, csv) in [("members", MEMBERS), ("second", &second)] {
+        let form = upload_new(&browser, csv).write("No class on Friday", "notice");
+        form.set("batch", name)
+            .set("at", "15:00")
+            .next()
+            .press("confirm");
+    }
+    let reworded = upload_again(&browser, MEMBERS).write("Class A takes place", "notice");
+    reworded.next().says("upload second again").press("confirm");
+
+    let home = Screen::open(&browser, "/").says("will get both texts");
+    assert!(home.html.contains("href=\"/send?batch=second\""));
+    Screen::open(&korean_owner(&page), "/").says("두 내용을 모두 받습니다");
+    let again = Screen::open(&browser, "/send?batch=second").with_file("second.csv", &second);
+    again.next().press("confirm");
+    wait_for(world, "PENDING", "1 2 3 3 4 5");
+    Screen::open(&browser, "/").lacks("Upload again");
 }

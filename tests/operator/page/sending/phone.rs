@@ -167,8 +167,13 @@ fn go_back_and_reload(start: fn(&Page) -> Browser) {
     let (world, browser) = (&page.world, start(&page));
     let text = || browser.ask("document.querySelector('textarea[name=text]').value");
 
-    choose(&page, &browser, "/send", CONSENTS);
-    browser.click("[name=sends][value='Consent=Y']");
+    choose(
+        &page,
+        &browser,
+        "/send",
+        &CONSENTS.replace("Consent", "Offers"),
+    );
+    browser.click("[name=sends][value='Offers=Y']");
     browser.write("[name=text]", "Sale\u{e007}all week"); // the Enter key
     assert_eq!(text(), "Sale\nall week");
     wait("the text is kept", || {
@@ -180,7 +185,7 @@ fn go_back_and_reload(start: fn(&Page) -> Browser) {
     travel(&browser, "location.reload()", ".gist");
     travel(&browser, "history.back()", "#class");
     assert_eq!(text(), "Sale\nall week");
-    assert_eq!(checked(&browser), json!(["advertising", "Consent=Y"]));
+    assert_eq!(checked(&browser), json!(["advertising", "Offers=Y"]));
     assert_eq!(queued(world), 0);
 
     leave(&browser, NEXT, &["Send 2 messages now?"]);

@@ -95,7 +95,7 @@ fn a_customer_whose_message_an_update_cancels_does_not_keep_it() {
     wait_for(world, "PENDING", "1 3");
 
     let withdrawn = CONSENTS.replace("0003,Y", "0003,N");
-    let preview = upload_again(&browser, &withdrawn).click("update").next();
+    let preview = upload_again(&browser, &withdrawn).next();
 
     let preview = preview.lacks(STILL_GOES).says("will be cancelled");
     assert!(preview.gist().starts_with("1 change"));

@@ -27,7 +27,7 @@ fn a_no_under_a_vague_heading_is_asked_about_and_not_sent() {
         form.next().says("that give consent").lacks("--");
 
         let regardless = form.clone().click("ignored").next();
-        regardless.says("they cannot get advertising");
+        regardless.says("that give consent");
         let preview = form.click(&format!("{heading}=Yes")).next();
         assert_eq!(preview.gist(), "2 messages · Now · Advertising");
     }
@@ -179,7 +179,10 @@ fn a_withdrawn_consent_stops_the_waiting_message_without_an_update() {
     wait_for(world, "PENDING", "1 3");
     let csv = CONSENTS.replace("0003,Y", "0003,N") + "Dan,010-2000-0004,Y\n";
 
-    let stopped = upload_again(&browser, &csv).next().says("Fix 1 row.");
+    let stopped = upload_again(&browser, &csv)
+        .click("update")
+        .next()
+        .says("Fix 1 row.");
 
     let stopped = stopped.says("Tick “Update the earlier upload”").lacks("--");
     let preview = stopped.click("skip_invalid").next();
@@ -199,6 +202,8 @@ fn a_reworded_notice_needs_an_update_or_is_held() {
     form.set("at", "15:00").next().press("confirm");
 
     let form = upload_again(&browser, csv).lacks("invalid");
+    assert_eq!(form.values("update"), ["on"]);
+    let form = form.click("update");
     let stopped = form.write("Closed on Monday", "notice").next();
 
     let preview = stopped.clone().click("skip_invalid").next();

@@ -146,10 +146,13 @@ impl<'a> Screen<'a> {
         }
     }
 
-    /// Chooses advertising. Unless a column of consent is proposed, everybody has agreed.
+    /// Chooses advertising. Unless a column of consent is proposed or called `Consent`, everybody has agreed.
     #[track_caller]
     pub(super) fn advertise(self) -> Self {
         match self.values("consent")[..] {
+            [""] if self.html.contains("The column Consent<") => {
+                self.set("consent", "Consent").click("advertising")
+            }
             [""] => self.set("consent", "*").click("advertising"),
             _ => self.click("advertising"),
         }

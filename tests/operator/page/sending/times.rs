@@ -96,3 +96,22 @@ fn the_rows_that_a_tick_leaves_out_are_counted_in_the_results() {
         }
     }
 }
+
+#[test]
+fn the_page_asks_for_the_order_of_an_ambiguous_date_and_remembers_it() {
+    const QUESTION: &str = "Does the day or the month come first?";
+    let page = shop();
+    let (world, browser) = (&page.world, owner(&page));
+    upload(&browser, &visits(world)).lacks(QUESTION);
+
+    let csv = visits(world).replace(&day(world, 5), "06/04/2100");
+    let form = upload(&browser, &csv)
+        .says(QUESTION)
+        .write("Soon", "notice");
+    let preview = form.next().says(QUESTION).click("day-first").next();
+    preview.says("5 Apr").press("confirm");
+    assert_eq!(
+        upload_again(&browser, &csv).values("date_order"),
+        ["day-first"]
+    );
+}
