@@ -202,7 +202,9 @@ impl<'a> Layout<'a> {
             });
             let is_number = |text: &str| text.matches(char::is_numeric).count() > 6;
 
-            !phone_cells.clone().any(|(_, text)| is_number(text))
+            // A customer without a number may have `Phone` and `Email` as values.
+            phone_cells.clone().next().is_some()
+                && !phone_cells.clone().any(|(_, text)| is_number(text))
                 && (phone_cells.any(|(title, text)| title == Some(text))
                     || row.cells.iter().filter(is_heading).count() > 1)
         };

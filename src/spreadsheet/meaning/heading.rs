@@ -129,7 +129,10 @@ pub(crate) fn is_known(title: &str) -> bool {
     let is_sign =
         |c: char| !c.is_alphanumeric() && !c.is_whitespace() && !"-_/&·,.:?()[]".contains(c);
 
-    has_only_known_words && negation.is_some() == is_opposite(title) && !title.contains(is_sign)
+    !text.is_empty()
+        && has_only_known_words
+        && negation.is_some() == is_opposite(title)
+        && !title.contains(is_sign)
 }
 
 /// Whether a heading names texts or advertising, or is only a word for consent. A guardian's consent, or consent

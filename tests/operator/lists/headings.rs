@@ -159,4 +159,7 @@ fn a_second_table_stops_the_file_in_both_commands_if_its_headings_differ() {
         let blocked = desk.world.ask("outbox", "SELECT count(*) FROM suppress");
         assert_eq!(blocked, Some(u32::from(!is_other)));
     }
+
+    desk.write("Name,Phone,Email,Prefers,Source\nC,010-2000-0003,,,\nD,,,Email,Phone\n");
+    assert_eq!(unsent(&desk.send("b", "Open", "")), "3 EMPTY_CELL");
 }
