@@ -2,7 +2,7 @@
 //! kind. A `Doubt` only warns. It has nothing to do with a message that is *in doubt*, which may
 //! have been sent.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use super::{Checked, Plan};
 use crate::base::text::remark::{Remark, remark};
@@ -14,9 +14,6 @@ use crate::spreadsheet::table::{Flaw, Row};
 
 /// Maximum number of rows that one warning names.
 const ROWS_NAMED: usize = 10;
-/// Maximum number of rows after an empty one that may be a footer. More are a further part of the
-/// table.
-const FOOTER_ROWS_MAX: usize = 3;
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Doubt {
@@ -36,8 +33,6 @@ pub(crate) enum Doubt {
     StruckElsewhere,
     /// Sent, although it has fewer cells than there are headings.
     Short,
-    /// Sent, although it is one of a few last rows after an empty one.
-    AfterGap,
     Landline,
     /// Sent at once, because its send time has passed.
     TimePassed,
@@ -182,32 +177,6 @@ impl Plan<'_> {
             self.doubts.note(Doubt::Footer, row.number);
         }
     }
-
-    /// Notes a few last rows that follow the table's only gap. They may be a footer in unknown
-    /// words.
-    pub(crate) fn doubt_last_rows(&mut self) {
-        let numbers: BTreeSet<u32> = self
-            .composer
-            .mailing
-            .all_rows()
-            .map(|row| row.number)
-            .collect();
-
-        let mut after_gaps = numbers
-            .iter()
-            .skip(1)
-            .filter(|number| !numbers.contains(&(**number - 1)));
-        let (Some(first), None) = (after_gaps.next(), after_gaps.next()) else {
-            return;
-        };
-
-        if numbers.range(first..).count() <= FOOTER_ROWS_MAX {
-            let rows = Vec::from_iter(self.to_send().map(|row| row.row).filter(|row| row >= first));
-            for row in rows {
-                self.doubts.note(Doubt::AfterGap, row);
-            }
-        }
-    }
 }
 
 impl Doubt {
@@ -228,7 +197,6 @@ impl Doubt {
                                 "전에 알림을 보류했거나 취소한 고객일 수 있어 확인 대기 상태로 등록합니다. 보내야 하는 알림은 확인 후 발송해 주세요"),
             Self::StruckElsewhere => ("STRUCK_CELLS", "these rows have a struck cell that their messages do not use", "메시지에 쓰지 않는 칸에 취소선이 있는 행입니다"),
             Self::Short => ("SHORT_ROWS", "these rows will be sent, although they have fewer cells than there are headings", "열 제목보다 칸이 적지만 발송합니다"),
-            Self::AfterGap => ("AFTER_GAP", "the last rows are separated from the table, but will be sent. Check that they are not a footer", "표와 떨어져 있는 마지막 행도 발송합니다. 고객이 맞는지 확인해 주세요"),
             Self::Landline => ("LANDLINE", "these numbers are landlines, which usually cannot receive text messages", "문자를 받지 못할 수 있는 일반 전화번호입니다"),
             Self::TimePassed => (remark_code::SENT_AT_ONCE, "these reminders are overdue and will be sent immediately. Check that their text is still correct", "보낼 시각이 이미 지나 바로 발송합니다. 내용이 여전히 맞는지 확인해 주세요"),
             Self::OtherZone => ("OTHER_TIME_ZONE", "these texts quote a time in another time zone, which is not the local time of the appointment. Export local times",

@@ -273,7 +273,6 @@ impl<'a> Plan<'a> {
 
     /// Step 7, after which no decision changes.
     pub(super) fn finish(&mut self) {
-        self.doubt_last_rows();
         self.summarize();
         self.count_notes();
     }

@@ -11,7 +11,6 @@ use crate::lists::overlaps::warnings::overlap_warnings;
 use crate::lists::plan::{Checked, Plan};
 use crate::lists::row::text::{self, Placeholder};
 use crate::lists::stored::members;
-use crate::model::lifecycle::Status;
 use crate::model::message::{Class, Message};
 use crate::model::remark_code;
 use crate::policy::{Policy, Verdict};
@@ -44,7 +43,6 @@ pub(crate) fn warnings(
     all.extend(plan.doubts.warnings());
     all.extend(mailing.filter_warnings(plan.options.has_picked_values));
     if !plan.report.samples.is_empty() {
-        all.extend(hidden_columns(plan));
         all.extend(conditional_strike(plan));
         all.extend(unfilled_placeholder(plan));
     }
@@ -88,7 +86,7 @@ fn adds_rows(plan: &Plan<'_>) -> bool {
             .any(|update| !update.returning.is_empty())
 }
 
-/// Warns that a restore or the list's own hold reaches the new rows, or that other holds do not.
+/// Warns that a restore or the list's own hold reaches the new rows.
 fn holds(plan: &Plan<'_>) -> Option<Remark> {
     if plan.may_lack_rows {
         let holds_rows = adds_rows(plan) || plan.to_change().any(|row| row.has_moved);
@@ -99,8 +97,6 @@ fn holds(plan: &Plan<'_>) -> Option<Remark> {
             "the whole list is on hold, so its new and changed rows are held too, until the list is released",
             "명단 전체가 확인 대기 중이어서 새 행과 바뀐 행도 ‘이어서 보내기’를 누를 때까지 기다립니다"
         ))
-    } else if adds_rows(plan) {
-        on_hold(plan)
     } else {
         None
     }
@@ -137,22 +133,6 @@ fn unlisted_rows(plan: &Plan<'_>) -> Option<Remark> {
         "NOT_LISTED",
         "some left-out rows are not listed: {count}. To see them, preview the sheet with the listed rows moved to its end",
         "보내지 않는 행이 {count}개 더 있습니다. 표시된 행을 명단 끝으로 옮기고 미리 보기를 하면 확인할 수 있습니다"
-    ))
-}
-
-fn send_time_ms(plan: &Plan<'_>) -> i64 {
-    plan.report.not_before_ms.unwrap_or(plan.now_ms)
-}
-
-fn hidden_columns(plan: &Plan<'_>) -> Option<Remark> {
-    let mailing = &plan.composer.mailing;
-    let is_hidden = |column: &&u32| mailing.sheet().hides_column(**column);
-    let name = mailing.describe(*plan.composer.used.iter().find(is_hidden)?);
-
-    Some(remark!(
-        "HIDDEN_COLUMN",
-        "column {name} is used, although it is hidden",
-        "숨겨진 {name} 열의 값을 사용합니다"
     ))
 }
 
@@ -271,24 +251,6 @@ fn unfilled_placeholder(plan: &Plan<'_>) -> Option<Remark> {
     texts.find_map(|text| foreign_placeholder(text))
 }
 
-fn on_hold(plan: &Plan<'_>) -> Option<Remark> {
-    let mut added = plan
-        .to_send()
-        .chain(plan.update.iter().flat_map(|update| &update.returning));
-    let has_holds = plan
-        .members
-        .values()
-        .any(|known| known.status == Some(Status::Held));
-
-    (has_holds && added.any(|row| !plan.is_held_afterwards(row))).then(|| {
-        remark!(
-            "ON_HOLD",
-            "this list has messages on hold, but new rows will be sent unless they are shown as held",
-            "이 발송에 확인 대기 중인 메시지가 있지만, 확인 대기로 표시되지 않은 새 행은 그대로 발송됩니다"
-        )
-    })
-}
-
 /// The notes on the Kakao template. One row is enough, because all have the same template and
 /// destination.
 fn kakao_notes(plan: &Plan<'_>) -> Vec<Remark> {
@@ -310,7 +272,7 @@ fn policy(plan: &Plan<'_>) -> Option<Remark> {
     let not_before_ms = if plan.composer.row_times.is_some() {
         row.timing.not_before_ms.max(plan.now_ms)
     } else {
-        send_time_ms(plan)
+        plan.report.not_before_ms.unwrap_or(plan.now_ms)
     };
     let mut input = Message {
         class: row.class,

@@ -89,6 +89,9 @@ impl Objections {
                 else {
                     continue;
                 };
+                if !objection.is_refusal() && mailing.is_ignored(cell.column) {
+                    continue;
+                }
                 let meaning = &columns[&cell.column].meaning;
                 if objection == Objection::NoAdvertising
                     && !advertising_counts

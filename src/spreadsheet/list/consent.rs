@@ -13,8 +13,9 @@
 use std::collections::BTreeSet;
 
 use super::mailing::Mailing;
+use super::phone_column::SAMPLE_ROWS;
 use crate::base::text::pattern::is_match;
-use crate::spreadsheet::meaning::cell::{is_flag, is_refusal, refuses_in_words};
+use crate::spreadsheet::meaning::cell::{Answer, answer, is_flag, is_refusal, refuses_in_words};
 use crate::spreadsheet::meaning::heading::{self, Heading};
 use crate::spreadsheet::meaning::{Meaning, Topic, fold};
 
@@ -66,28 +67,33 @@ impl<'a> Mailing<'a> {
         if meaning.is_only_about_advertising() {
             return true;
         }
-        if (selected.iter()).any(|one| !self.meaning(*one, false).is_only_about_advertising()) {
+        let title = self.title(column).unwrap_or_default();
+        let cells = self.selected_cells(column);
+        if cells
+            .iter()
+            .any(|text| may_hide_refusal(title, meaning, text))
+        {
+            return true;
+        }
+
+        let is_consent_to_texts = |one: &u32| {
+            let meaning = self.meaning(*one, false);
+            !meaning.is_only_about_advertising()
+                && (meaning.is_known || self.title(*one).is_some_and(heading::names_sms))
+        };
+        if selected.iter().any(is_consent_to_texts) {
             return false;
         }
 
         let is_about_texts = |title: &str| {
             heading::plainly_concerns_texts(title) || Heading::of(title) == Some(Heading::Phone)
         };
-        if meaning.is_known || self.headings(column).any(is_about_texts) {
-            return true;
-        }
-
-        // These cells may be refusals that would not object: a yes under `Consent withheld`, or a
-        // reason under a negation.
-        let title = self.title(column).unwrap_or_default();
+        // A yes under `Consent withheld` would not object.
         let is_bare =
             is_match!(r"(?i)^(consent|동의)", title) && !is_match!(r"(?i) (to|for) ", title);
-        self.selected_cells(column).iter().any(|text| {
-            is_bare && meaning.is_yes_or_no(text)
-                || heading::is_opposite(title)
-                    && !meaning.grants(text)
-                    && meaning.objection(text).is_none()
-        })
+        meaning.is_known
+            || self.headings(column).any(is_about_texts)
+            || is_bare && cells.iter().any(|text| meaning.is_yes_or_no(text))
     }
 
     fn stops_advertising(
@@ -143,7 +149,11 @@ impl<'a> Mailing<'a> {
     /// By its heading, or by nothing but yes and no under a word for contact.
     fn looks_like_consent(&self, column: u32, is_running: bool) -> bool {
         let has_only_flags = || {
-            let cells = BTreeSet::from_iter(self.rows().filter_map(|row| row.text_in(column)));
+            let cells = BTreeSet::from_iter(
+                self.rows()
+                    .take(SAMPLE_ROWS)
+                    .filter_map(|row| row.text_in(column)),
+            );
             !cells.is_empty() && cells.iter().all(|text| is_flag(&fold(text)))
         };
         let is_about_contact = self.title(column).is_some_and(heading::is_about_contact);
@@ -158,4 +168,20 @@ impl<'a> Mailing<'a> {
         let group = above.and_then(|row| row.text_in(column));
         self.title(column).into_iter().chain(group)
     }
+}
+
+/// Whether a cell may refuse although its row would not object: a reason under a negation, or a yes under
+/// a heading that seems negated, such as `Not subscribed` or `탈퇴여부`.
+fn may_hide_refusal(title: &str, meaning: &Meaning<'_>, text: &str) -> bool {
+    if meaning.objection(text).is_some() {
+        return false;
+    }
+    if heading::is_opposite(title) {
+        return !text.is_empty() && answer(text) != Some(Answer::No);
+    }
+
+    let is_no = |word: &str| word.eq_ignore_ascii_case("not") || answer(word) == Some(Answer::No);
+    let seems_negated = title.split([' ', '_', '-']).any(is_no)
+        || heading::is_about_contact(title) && !heading::mentions_texts(title);
+    seems_negated && answer(text) == Some(Answer::Yes)
 }

@@ -157,6 +157,11 @@ impl RowFilter {
             false => (wanted, true),
         };
 
+        // Whoever takes only the empty cells leaves out those that are ticked.
+        if wanted.iter().eq([""]) {
+            return Some(Answer::No);
+        }
+
         let mut answers = named.iter().filter_map(|value| cell::answer(value));
         let first = answers.next()?;
         let takes_yes = (first == Answer::Yes) == names_the_wanted;

@@ -15,8 +15,8 @@ use crate::spreadsheet::meaning::comparable;
 use crate::spreadsheet::meaning::heading::Heading;
 use crate::spreadsheet::table::Sheet;
 
-/// The phone column is detected from this many rows.
-const SAMPLE_ROWS: usize = 200;
+/// What a column holds is judged from this many rows.
+pub(super) const SAMPLE_ROWS: usize = 200;
 
 /// The layouts of the sheets that have phone numbers. Fails if there is none.
 pub(super) fn sheets_with_recipients(

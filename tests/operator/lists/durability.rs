@@ -87,10 +87,7 @@ fn only_a_backup_without_the_batchs_secret_closes_it() {
         ["RESTORED"]
     );
     world.exits(0, &["adopt", "--accounted", "--yes"]);
-    assert_eq!(
-        codes(&send(&world, &patients(0..5), &[])["warnings"]),
-        ["ON_HOLD"]
-    );
+    assert!(codes(&send(&world, &patients(0..5), &[])["warnings"]).is_empty());
 }
 
 #[test]

@@ -346,7 +346,7 @@ fn every_row_is_counted_and_no_mark_goes_unremarked() {
     assert_eq!(
         findings(&preview(&world, &file, "#{name}", &[])),
         "8 MARKED_VOID; 9 PARTLY_STRUCK; 10 UNCALCULATED_FORMULA; 1 NOT_A_CUSTOMER; 4 HIDDEN; 5 HIDDEN; 6 STRUCK; HIDDEN_ROWS; STRUCK_ROWS; STRUCK_CELLS; \
-         AFTER_GAP; LANDLINE; HIDDEN_COLUMN; CONDITIONAL_STRIKE; A"
+         LANDLINE; CONDITIONAL_STRIKE; A"
     );
     says(
         &world.command(&["send", &file, "--batch", "b", "--text", "#{name}"]),

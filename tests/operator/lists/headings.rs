@@ -44,6 +44,13 @@ fn only_a_consent_to_texts_stops_a_notice_and_only_until_one_is_selected() {
         ("Permission", &["Y", ""], "", ASKS),
         ("Consent withheld", &["", "Y"], "", ASKS),
         ("Consent to surgery,Consent source", &["Y,Web", ",Desk"], "", ""),
+        ("Not subscribed", &["", "Y"], "", ASKS),
+        ("Refused consent", &["N", "Y"], "", ASKS),
+        ("회원탈퇴여부", &["N", "Y"], "", ASKS),
+        ("SMS consent,Texts refused", &["Y,", "Y,Y"], "--where=SMS consent=Y", ASKS),
+        ("SMS consent,Texts refused", &["Y,", "N,Y"], "--where=SMS consent=Y", "3 EXCLUDED"),
+        ("SMS consent,수신거부 사유", &["Y,", "Y,이사"], "--where=SMS consent=Y", ASKS),
+        ("알림톡 수신동의,SMS consent", &["Y,Y", "Y,"], "--where=알림톡 수신동의=Y", ASKS),
         ("Opt-out reason", &["", "moved away"], "", ASKS),
         ("SMS notices,Consent,Parental consent", &["Yes,,", "No,Y,"], "--where=SMS notices=Yes", "3 EXCLUDED"),
         ("SMS notices,Consent", &["Yes,Y", "Yes,N"], "--where=SMS notices=Yes", "3 REFUSES"),
@@ -87,9 +94,22 @@ fn a_plain_refusal_of_advertising_binds_whatever_is_answered() {
         ("Marketing consent", &["Y", "N"], "--ignore-column=Marketing consent", "3 REFUSES"),
         ("Push marketing consent", &["Y", "N"], "--ignore-column=Push marketing consent", ""),
         ("Special deals", &["Agreed", "Refused"], "--where=Special deals=Agreed|--where=Special deals=Refused", "3 REFUSES"),
+        ("Subscription status", &["Active", "Cancelled"], "--ignore-column=Subscription status", ""),
         ("Quote status", &["Accepted", "Declined"], "--where=Quote status=Declined", "2 EXCLUDED"),
         ("Refused advertising", &["Y", "N"], "--where=Refused advertising=N", "2 EXCLUDED"),
     ]);
+}
+
+#[test]
+fn whoever_selects_the_empty_cells_says_that_a_tick_refuses() {
+    let desk = Desk::new(false);
+    desk.write("Name,Phone,Skip promo\nA,010-2000-0001,\nB,010-2000-0002,Y\nB,010-2000-0002,\n");
+    let report = desk.send(
+        "a",
+        "Sale",
+        "--advertising|--where=Skip promo=|--skip-invalid",
+    );
+    assert_eq!(report["queued"], 1);
 }
 
 #[test]
