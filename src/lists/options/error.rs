@@ -82,7 +82,7 @@ pub(crate) fn explain(remark: &Remark) -> String {
                 _ => "",
             };
             return format!(
-                "{} (--where 'COLUMN!=VALUE'{ways}). So that no other list reaches the customer, add an opt-out with `onceward suppress add NUMBER`, and --class ADVERTISING if it is only for advertising",
+                "{} (--where 'COLUMN!=VALUE'{ways}). If the customer does refuse texts, also add an opt-out with `onceward suppress add NUMBER`, and --class ADVERTISING if it is only for advertising",
                 remark.text
             );
         }

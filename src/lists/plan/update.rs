@@ -313,7 +313,7 @@ impl Plan<'_> {
                 !known.facts.is_to_call
                     && !renumbered.contains(key)
                     && !self.left_out.calls.contains_key(key)
-                    && !self.may_have_moved_earlier(*key, known)
+                    && !self.may_be_earlier_or_renamed(*key, known)
             };
             for (key, known) in Vec::from_iter(outdated.extract_if(.., needs_no_call)) {
                 self.stop_old_text(key, known);
@@ -325,13 +325,16 @@ impl Plan<'_> {
         self.update = Some(update);
     }
 
-    /// Whether the number has a new or moved row between today and this message's appointment.
-    fn may_have_moved_earlier(&self, key: RowKey, known: &Known) -> bool {
+    /// Whether the number has a new or moved row from today on, which is before this message's appointment
+    /// or has another name.
+    fn may_be_earlier_or_renamed(&self, key: RowKey, known: &Known) -> bool {
         self.in_file.range(key.siblings()).any(|(key, row)| {
             let is_new = row.has_moved || self.members.get(key).is_none_or(|one| one.may_return);
             let at = row.appointment.map(|own| own.at);
+            let is_renamed =
+                || self.composer.identity(&self.row(row.row)).name != known.identity.name;
             is_new
-                && at < self.calendar.appointment_of(known)
+                && (at < self.calendar.appointment_of(known) || is_renamed())
                 && at.map(|at| at.date()) >= Some(self.calendar.day(self.now_ms))
         })
     }

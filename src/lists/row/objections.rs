@@ -242,6 +242,11 @@ impl Objections {
                 "the cell says that the customer wants no such messages. Leave out the rows with this value",
                 "수신을 거부한 고객으로 적혀 있습니다. 이 값을 보낼 대상에서 빼 주세요"
             ),
+            Objection::Refusal if !self.may_refuse(row.number) => remark!(
+                remark_code::REFUSES,
+                "the cell may mean that the customer wants no such messages. If the column is about something else, ignore it. Otherwise leave out the rows with this value",
+                "수신 거부일 수 있는 값입니다. 문자와 상관없는 열이라면 이 열과 상관없이 보내기를 선택하고, 아니라면 이 값을 보낼 대상에서 빼 주세요"
+            ).offering(Remedy::IgnoreColumn),
             Objection::Refusal | Objection::NoAdvertising => remark!(
                 remark_code::REFUSES,
                 "the cell says that the customer wants no such messages. Leave out the rows with this value, or ignore the column if it means something else",

@@ -108,7 +108,8 @@ impl<'a> Mailing<'a> {
         let has_answers = || cells.iter().any(|text| meaning.is_yes_or_no(text));
 
         // A vaguer word, as in `Contact name`, needs a yes or a no below it.
-        if !meaning.is_known && heading::mentions_texts(title) {
+        if !meaning.is_known && (heading::mentions_texts(title) || is_match!(r"(?i)\bads\b", title))
+        {
             let names_them = heading::names_sms(title) || meaning.is_about_advertising;
             if meaning.asks && names_them || has_answers() {
                 return true;
@@ -180,7 +181,10 @@ fn may_hide_refusal(title: &str, meaning: &Meaning<'_>, text: &str) -> bool {
         return !text.is_empty() && answer(text) != Some(Answer::No);
     }
 
-    let is_no = |word: &str| word.eq_ignore_ascii_case("not") || answer(word) == Some(Answer::No);
+    let is_no = |word: &str| {
+        is_match!("(?i)^(not|withheld)$", word)
+            || word.len() > 1 && answer(word) == Some(Answer::No)
+    };
     let seems_negated = title.split([' ', '_', '-']).any(is_no)
         || heading::is_about_contact(title) && !heading::mentions_texts(title);
     seems_negated && answer(text) == Some(Answer::Yes)

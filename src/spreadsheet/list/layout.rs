@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::cell::{Content, has_words, is_date};
+use super::phone_column::is_plain_phone_heading;
 use crate::base::text::pattern::is_match;
 use crate::base::text::remark::{Remark, remark};
 use crate::model::recipient::{self, Confidence, Region};
@@ -205,7 +206,8 @@ impl<'a> Layout<'a> {
             // A customer without a number may have `Phone` and `Email` as values.
             phone_cells.clone().next().is_some()
                 && !phone_cells.clone().any(|(_, text)| is_number(text))
-                && (phone_cells.any(|(title, text)| title == Some(text))
+                && (phone_cells
+                    .any(|(title, text)| title == Some(text) || is_plain_phone_heading(text))
                     || row.cells.iter().filter(is_heading).count() > 1)
         };
 

@@ -168,7 +168,7 @@ impl<'a> Mailing<'a> {
             return meaning;
         }
         meaning.in_advertising(
-            self.filter.tests(column),
+            self.filter.wanted(column).next().is_some(),
             self.filter.selected_answer(column),
         )
     }

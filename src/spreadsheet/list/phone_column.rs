@@ -205,7 +205,7 @@ fn agrees(column: &Column<'_>) -> bool {
     }
 }
 
-fn is_plain_phone_heading(title: &str) -> bool {
+pub(super) fn is_plain_phone_heading(title: &str) -> bool {
     is_match!(
         "^(고객|환자|회원)?(휴대폰|휴대전화|핸드폰|전화|연락처|수신)(번호)?1?$|^(mobile|cell|phone|mobilephone|cellphone)(number|no)?1?$",
         &comparable(title)

@@ -99,7 +99,10 @@ pub(crate) fn refuses_in_words(text: &str) -> bool {
         is_match!(".(금지|해지)|^(donot|dont)", &words) && !mentions_texts(text)
             || is_match!("(거부|차단).*(안함|해제|080)|미(거부|차단)", &words)
     };
-    is_refusal(text) || says_no(text) && !is_plain_no(text) && !is_no_refusal()
+    // A date or a remark may follow.
+    let start = text.split(|c: char| c == '(' || c.is_ascii_digit()).next();
+    let refuses = |words: &str| says_no(words) && !is_plain_no(words);
+    is_refusal(text) || (refuses(text) || start.is_some_and(refuses)) && !is_no_refusal()
 }
 
 /// Whether a cell says that its row no longer applies.

@@ -143,13 +143,14 @@ impl<'a> Meaning<'a> {
 
     /// The same column in a list of advertising. Unless its heading is known, only the sender says
     /// whether a yes or a no has `agreed`, by a condition.
-    pub(crate) fn in_advertising(mut self, has_condition: bool, agreed: Option<Answer>) -> Self {
+    pub(crate) fn in_advertising(mut self, names_values: bool, agreed: Option<Answer>) -> Self {
         if self.is_known && self.asks {
             return self;
         }
 
         // An offer may be meant for those whose status is a declined quote.
-        self.reads_words = !(self.is_quoted || has_condition && heading::is_status(self.title));
+        let is_status = heading::is_status(self.title) && !self.concerns_texts;
+        self.reads_words = !(self.is_quoted || names_values && is_status);
         self.is_certain = agreed.is_some();
         if let Some(agreed) = agreed {
             self.is_opposite = agreed == Answer::No;

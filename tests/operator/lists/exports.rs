@@ -144,6 +144,14 @@ fn a_stated_order_of_day_and_month_counts_unless_a_date_contradicts_it() {
     let mixed = visits(&["06/04/2028", "05/13/2028"]);
     expect(&desk, &mixed, &day_first, "2 INVALID_TIME", "05-13 09:00");
     expect(&in_denver(), &csv, &day_first, "", "04-06 16:00");
+    let in_seoul = desk_in("Asia/Seoul", "KR");
+    expect(
+        &in_seoul,
+        &visits(&["28/01/28", "29/02/28"]),
+        &day_first,
+        "",
+        "01-28 01:00, 02-29 01:00",
+    );
 }
 
 #[test]

@@ -45,7 +45,8 @@ fn only_a_consent_to_texts_stops_a_notice_and_only_until_one_is_selected() {
         ("Consent withheld", &["", "Y"], "", ASKS),
         ("Consent to surgery,Consent source", &["Y,Web", ",Desk"], "", ""),
         ("Not subscribed", &["", "Y"], "", ASKS),
-        ("Refused consent", &["N", "Y"], "", ASKS),
+        ("Withheld consent", &["N", "Y"], "", ASKS),
+        ("X-ray consent", &["Y", "Y"], "", ""),
         ("회원탈퇴여부", &["N", "Y"], "", ASKS),
         ("SMS consent,Texts refused", &["Y,", "Y,Y"], "--where=SMS consent=Y", ASKS),
         ("SMS consent,Texts refused", &["Y,", "N,Y"], "--where=SMS consent=Y", "3 EXCLUDED"),
@@ -82,6 +83,9 @@ fn advertising_asks_about_any_other_column_that_may_refuse_it() {
         ("Consent,Marketing preference", &["Y,All", "Y,Post only"], "", ASKS),
         ("Consent,Refused consent", &["Y,", "Y,Y"], "", ASKS),
         ("Consent,Consent source", &["Y,Web", "Y,"], "", ""),
+        ("Consent,Refused ads", &["Y,N", "Y,Y"], "", ASKS),
+        ("Consent,Pref", &["Y,", "Y,Refused 2026-12-01"], "", ASKS),
+        ("Consent,회원상태", &["Y,정상", "Y,미동의"], "--where=회원상태!=탈퇴", "3 REFUSES"),
         ("Consent,Offers", &["Y,Yes", "Y,"], "", ASKS),
         ("Consent,Email consent,Contact name,개인정보수집동의", &["Y,Refused,Kim,Y", "Y,,Lee,Y"], "", ""),
     ]);
@@ -162,6 +166,7 @@ fn a_second_table_stops_the_file_in_both_commands_if_its_headings_differ() {
         ("Name,Phone,Email consent,SMS consent", true),
         ("Mobile,Name,SMS consent,Email consent", true),
         ("Name,Phone,SMS consent", true),
+        ("Client,Mobile,SMS opt-out,Newsletter", true),
         ("NAME,Phone,SMS Consent,Email consent", false),
     ] {
         desk.write(&format!("Name,Phone,SMS consent,Email consent\nA,010-2000-0001,Y,N\n{second}\nB,010-2000-0002,N,Y\n"));

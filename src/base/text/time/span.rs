@@ -34,7 +34,9 @@ pub(crate) fn without_last_day<'a>(text: &'a str, now: &ZonedDateTime) -> &'a st
             in_cell(&end, None, None, now),
             Ok(_) | Err(TimeError::AmbiguousCell)
         );
-    if is_day && !is_match!(r"^\d\d?\.\d\d ?[ap]m", &end) {
+    // A start whose year stands only at the end would be read as this year's.
+    let has_year = |text: &str| is_match!(r"\d{4}|\d[-./] ?\d+[-./] ?\d", text);
+    if is_day && (has_year(start) || !has_year(&end)) && !is_match!(r"^\d\d?\.\d\d ?[ap]m", &end) {
         start.trim_end()
     } else {
         text
