@@ -17,7 +17,7 @@ pub(crate) const PAUSE_MAX: Duration = Duration::from_secs(3600);
 
 /// The longest wait if the number may be in seconds or in milliseconds. A wait that is too short
 /// costs only one refused request.
-pub(crate) const UNCERTAIN_MAX: Duration = Duration::from_secs(5);
+const UNCERTAIN_MAX: Duration = Duration::from_secs(5);
 
 /// The wait after a refusal: `Retry-After`, or else the latest reset of an exhausted quota, or else
 /// of any quota.

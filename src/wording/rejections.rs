@@ -9,6 +9,7 @@ const MEANINGS: &[(&str, &str, &str)] = &[
     // BizPpurio
     ("code 2000", "Invalid message", "메시지의 형식이나 내용이 올바르지 않습니다"),
     ("code 3014", "Data format error", "요청 데이터의 형식이 잘못되었습니다"),
+    ("code 3015", "The vendor does not support this type of message", "업체가 지원하지 않는 메시지 유형입니다"),
     // NHN Cloud
     ("the text has a forbidden word", "The text has a forbidden word", "내용에 금칙어가 들어 있습니다"),
     ("NHN refused the Alimtalk", "The Alimtalk was refused, and its fallback was tried", "알림톡이 거절되어 대체 문자로 전환되었습니다"),

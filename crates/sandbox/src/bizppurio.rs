@@ -37,8 +37,7 @@ pub(crate) fn answer(code: u16, mut fields: Value) -> Answer {
     fields["code"] = code.into();
     fields["description"] = description.into();
 
-    // These are the values of the vendor's own example. Its text says milliseconds, but a fraction
-    // can only be seconds.
+    // These are the values of the vendor's own example.
     Answer::json(status, fields.to_string())
         .header("RateLimit-Limit", "1000")
         .header("RateLimit-Remaining", "999")

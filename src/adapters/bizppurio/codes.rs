@@ -101,6 +101,7 @@ pub(crate) const CODES: &[Code] = &[
     row(3012, Class::Unknown, "no such message (report API)"),
     row(3013, Class::Unknown, "not completed yet (report API)"),
     row(3014, Class::Rejected, "data format error"),
+    row(3015, Class::Rejected, "unsupported message type"),
     row(
         5000,
         Class::Unknown,
@@ -168,7 +169,7 @@ mod tests {
         assert_eq!(of(Class::Accepted), [1000]);
         assert_eq!(of(Class::TokenInvalid), [3002, 3005]);
         assert_eq!(of(Class::Throttled), [3008, 5002]);
-        assert_eq!(of(Class::Rejected), [2000, 3014]);
+        assert_eq!(of(Class::Rejected), [2000, 3014, 3015]);
         assert_eq!(
             of(Class::Unknown),
             [3011, 3012, 3013, 5000, 5003, 5004, 5005, 9000]

@@ -7,12 +7,12 @@
 use serde_json::Value;
 
 use super::codes::{Class, Code, look_up};
-use super::pace;
 use crate::adapters::{not_sent, redirected, refusal_code, short_text};
 use crate::base::json;
 use crate::model::message::{NotSentKind, Outcome};
 use crate::model::reason::ReasonCode;
 use crate::net::client::Answer;
+use crate::net::pace;
 
 /// A classified response.
 pub(crate) struct Decoded {

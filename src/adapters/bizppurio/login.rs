@@ -7,13 +7,13 @@ use base64::engine::general_purpose::STANDARD;
 use serde_json::Value;
 
 use super::codes::{self, Class};
-use super::{BizPpurio, decode, pace};
+use super::{BizPpurio, decode};
 use crate::adapters::token::{Issued, can_refuse_login};
 use crate::adapters::{not_sent, refusal_code};
 use crate::model::message::{NotSentKind, Reply, Timing};
 use crate::model::reason::Reason;
 use crate::net::client::{Answer, Exchange};
-use crate::net::pace::their_now_ms;
+use crate::net::pace::{self, their_now_ms};
 use crate::settings::secret::Secret;
 
 /// A token's documented lifetime. `expired` in the login response can only shorten it.

@@ -9,7 +9,6 @@ pub(crate) mod decode;
 pub(crate) mod encode;
 mod login;
 mod neutral;
-mod pace;
 pub(crate) mod report_codes;
 pub(crate) mod reports;
 pub(crate) mod results;
@@ -28,7 +27,6 @@ use crate::adapters::code_tables::CodeTable;
 use crate::model::message::{Message, NotSentKind, Outcome, Reply, Sending, Timing};
 use crate::model::reason::ReasonCode;
 use crate::net::client::{Client, ClientSettings};
-use crate::net::pace::PAUSE_MAX;
 
 /// Retry delay if another thread invalidated the token between `ready` and `send`.
 const TOKEN_LOST_WAIT: Duration = Duration::from_secs(1);
@@ -138,9 +136,7 @@ impl Vendor for BizPpurio {
             &prepared.body,
         );
 
-        let mut pause_max = PAUSE_MAX;
-        let reply = self.link.reply(exchange, timing, |answer| {
-            pause_max = pace::limit(answer);
+        self.link.reply(exchange, timing, |answer| {
             let decoded = decode::message(answer, message.message_id.as_str());
             self.client
                 .hear_destination(&self.message_url, answer, is_denial(&decoded.outcome));
@@ -148,12 +144,7 @@ impl Vendor for BizPpurio {
                 self.tokens.forget(&token);
             }
             decoded.outcome
-        });
-
-        Reply {
-            pause: reply.pause.map(|pause| pause.min(pause_max)),
-            ..reply
-        }
+        })
     }
 
     fn probe(&self) -> Result<String, String> {
@@ -174,8 +165,7 @@ impl Vendor for BizPpurio {
 }
 
 pub(super) fn code_tables() -> Vec<CodeTable> {
-    const SOURCE: &str =
-        "bizppurio.github.io, response codes, BIZAPI v3.11.1, 5bbd604 of 2026-07-20";
+    const SOURCE: &str = "bizppurio.github.io, response codes, b69602c of 2026-10-19";
     vec![
         CodeTable {
             title: "Responses",

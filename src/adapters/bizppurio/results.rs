@@ -5,13 +5,14 @@
 use serde_json::{Value, json};
 
 use super::codes::{Class, look_up};
-use super::{BizPpurio, decode, pace, reports};
+use super::{BizPpurio, decode, reports};
 use crate::adapters::contract::{Page, Queries, TokenLogin};
 use crate::adapters::http::origin;
 use crate::adapters::{NoReports, Vendor, answer_of};
 use crate::model::message::Outcome;
 use crate::model::reports::{AwaitedReport, VendorReport};
 use crate::net::client::Answer;
+use crate::net::pace;
 
 /// Maximum size of a response: a list of 1,000 results of at most 4 KiB each.
 pub(super) const ANSWER_BYTES_MAX: u64 = 4 * 1024 * 1024;

@@ -174,7 +174,7 @@ mod tests {
             .map(|row| row.code);
         assert_eq!(
             delivered.collect::<Vec<_>>(),
-            [4100, 5000, 5001, 5002, 5003, 6600, 7000, 8000]
+            [4100, 4101, 5000, 5001, 5002, 5003, 6600, 6642, 7000, 8000]
         );
         assert_ne!(
             crate::adapters::bizppurio::codes::look_up(5000).map(|row| row.class),

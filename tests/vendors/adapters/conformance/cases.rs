@@ -53,15 +53,7 @@ fn f22_throttled_with_every_way_of_saying_how_long() {
             ("Retry-After: 7\r\n", Some(7)),
             (date, Some(30)),
             ("RateLimit-Reset: 0.299\r\n", Some(1)),
-            // BizPpurio's unit is uncertain.
-            (
-                "RateLimit-Reset: 60000\r\n",
-                Some(if bench.adapter.name == "bizppurio" {
-                    5
-                } else {
-                    3600
-                }),
-            ),
+            ("RateLimit-Reset: 60000\r\n", Some(3600)),
         ] {
             let wait = wait.map(Duration::from_secs);
             let reply = bench.send(bench.body(throttled, headers));
