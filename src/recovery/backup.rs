@@ -141,11 +141,14 @@ pub(crate) fn find_damage(state_dir: &Path, folder: &Path) -> Result<Option<Refu
 
     for Database { path, name, .. } in own.iter().chain(&mirrors(state_dir, folder)?) {
         let copy = folder.join(name);
-        let Some(why) = damage::find(&copy).unwrap_or_else(|error| Some(error.to_string())) else {
+        let found = damage::find(&copy, db::open_copy);
+        let Some(why) = found.unwrap_or_else(|error| Some(error.to_string())) else {
             continue;
         };
 
-        return match user::as_owner_of(state_dir, || Ok::<_, Refusal>(damage::find(path)?))? {
+        let in_original =
+            || Ok::<_, Refusal>(damage::find(path, |path| db::open(path, Use::Reading))?);
+        return match user::as_owner_of(state_dir, in_original)? {
             Some(finding) => Ok(Some(DbError::unusable(path, finding).into())),
             None => Err(bad_copy(path, &copy, &why)),
         };

@@ -206,3 +206,17 @@ fn a_damaged_trigger_fails_a_backup_and_a_sound_one_is_restored_over_it() {
         world.exits(0, &["backup", world.path("third").to_str().unwrap()]);
     }
 }
+
+#[test]
+fn an_applications_sound_tables_and_triggers_fail_no_backup() {
+    let world = World::with("");
+    let application = rusqlite::Connection::open_in_memory().unwrap();
+    let path = world.database("outbox").display().to_string();
+    application.execute("ATTACH ?1 AS queue", [path]).unwrap();
+    let schema = "CREATE TABLE queue.notes (id); CREATE TRIGGER queue.t AFTER INSERT ON queue.notes BEGIN SELECT 1; END";
+    application.execute_batch(schema).unwrap();
+
+    let sound = backup(&world, &world.path("usb"), "2");
+    let said = world.exits(0, &["restore", sound.to_str().unwrap()]);
+    assert!(!said.contains("damaged"), "{said}");
+}

@@ -94,6 +94,21 @@ fn row_security_stops_the_source_while_the_view_and_the_table_have_different_own
 
 #[test]
 #[ignore = "needs PostgreSQL"]
+fn row_security_stops_the_source_while_a_function_has_another_owner() {
+    let server = Server::start();
+    let world = with_own_role(&server);
+    server.sql(
+        "CREATE ROLE other; ALTER ROLE agent BYPASSRLS; ALTER FUNCTION onceward.outbox_request_insert OWNER TO other;
+         ALTER TABLE onceward.outbox ENABLE ROW LEVEL SECURITY",
+    );
+    assert!(world.exits(1, &["check"]).contains("BYPASSRLS"));
+
+    server.sql("ALTER ROLE other BYPASSRLS");
+    world.exits(0, &["check"]);
+}
+
+#[test]
+#[ignore = "needs PostgreSQL"]
 fn forced_row_security_stops_the_source_until_the_views_owner_bypasses_it_too() {
     let server = Server::start();
     let world = with_own_role(&server);

@@ -146,7 +146,8 @@ pub(super) fn verify(folder: &Path, shown_folder: &Path) -> Result<i64, Refusal>
         .chain(databases(folder));
     for Database { name, store, .. } in all {
         let path = folder.join(&name);
-        db::check_integrity(&store.open(&path, Use::Reading)?)
+        store.open(&path, Use::Reading)?;
+        db::check_integrity(&db::open_copy(&path)?)
             .map_err(|error| DbError::new(&shown_folder.join(&name), error))?;
     }
 

@@ -37,8 +37,11 @@ pub(crate) fn is_reported_by(text: &str) -> bool {
 
 /// The full test, which also compares each index with its table. Returns the words that follow the
 /// file's name in an error, if the file is damaged.
-pub(crate) fn find(path: &Path) -> Result<Option<String>, DbError> {
-    match super::check_integrity(&super::open(path, Use::Reading)?) {
+pub(crate) fn find(
+    path: &Path,
+    open: impl FnOnce(&Path) -> Result<rusqlite::Connection, DbError>,
+) -> Result<Option<String>, DbError> {
+    match super::check_integrity(&open(path)?) {
         Ok(()) => Ok(None),
         Err(error) if is_reported_by(&error.to_string()) => Ok(Some(error.to_string())),
         Err(error) => Err(DbError::new(path, error)),

@@ -7,6 +7,7 @@ use rustix::io::Errno;
 
 use super::damage::DAMAGED;
 use super::{holder, is_writable};
+use crate::base::disk;
 use crate::base::storage::{self, READ_ONLY_REMEDY};
 use crate::model::reason::ReasonCode;
 
@@ -73,6 +74,13 @@ impl DbError {
                 let reason = DAMAGED.into();
                 Self::Unusable { path, reason }
             }
+            Some(ErrorCode::SystemIoFailure | ErrorCode::CannotOpen)
+                if let Some(lack) = path.parent().and_then(disk::lack)
+                    && let Some(&code) = source.sqlite_error() =>
+            {
+                let source = rusqlite::Error::SqliteFailure(code, Some(lack.into()));
+                Self::Sqlite { path, source }
+            }
             _ => Self::Sqlite { path, source },
         }
     }
@@ -96,7 +104,16 @@ impl DbError {
 
     /// The error for a side file, such as a WAL, that SQLite could not open.
     pub(super) fn of_side_file(path: PathBuf) -> Self {
-        Self::if_out_of_descriptors(&path).unwrap_or(Self::NotPermitted(path))
+        match Self::if_out_of_descriptors(&path) {
+            Some(error) => error,
+            None if let Some(folder) = path.parent().filter(|folder| is_writable(folder))
+                && let Some(lack) = disk::lack(folder) =>
+            {
+                let source = other(lack);
+                Self::Sqlite { path, source }
+            }
+            None => Self::NotPermitted(path),
+        }
     }
 
     /// Formats this error as the reason (`CODE: detail`) that `onceward status` shows for a source.
@@ -137,6 +154,7 @@ pub(crate) fn is_about_the_file(error: &rusqlite::Error) -> bool {
                 | PermissionDenied
                 | FileLockingProtocolFailed
                 | OperationInterrupted
+                | OperationAborted
         )
     )
 }

@@ -95,8 +95,19 @@ pub(crate) fn keep_files_open(reader: &Connection) -> rusqlite::Result<()> {
     reader.query_row("SELECT count(*) FROM sqlite_schema", [], |_| Ok(()))
 }
 
-/// Fails if the file is damaged. Use a read-only connection, which ignores CHECK constraints:
-/// PARKED rows may violate them.
+/// Opens a copy for [`check_integrity`]. Only a connection that could write loads the triggers, so only
+/// then does SQLite judge them.
+pub(crate) fn open_copy(path: &Path) -> Result<Connection, DbError> {
+    let copy = open(path, Use::Application)?;
+    copy.execute_batch("PRAGMA query_only = ON; PRAGMA ignore_check_constraints = ON")
+        .map_err(|error| DbError::new(path, error))?;
+    Ok(copy)
+}
+
+/// Fails if the file is damaged. It ignores CHECK constraints, which PARKED rows may violate.
+///
+/// Use [`open_copy`] for a verdict. A read-only connection only estimates the triggers, which is enough to
+/// tell whether a copy has its damage from the original.
 pub(crate) fn check_integrity(connection: &Connection) -> rusqlite::Result<()> {
     let verdict = match connection.query_row("PRAGMA integrity_check(1)", [], |row| row.get(0)) {
         // An application's virtual table can need code that only the application has.
@@ -107,7 +118,9 @@ pub(crate) fn check_integrity(connection: &Connection) -> rusqlite::Result<()> {
     };
     let findings = if verdict != "ok" {
         verdict.replace('\n', " ")
-    } else if !triggers::broken(connection)?.is_empty() {
+    } else if connection.is_readonly(rusqlite::MAIN_DB)?
+        && triggers::broken(connection).is_ok_and(|broken| !broken.is_empty())
+    {
         "the text of a trigger is malformed".to_owned()
     } else {
         return Ok(());

@@ -363,6 +363,14 @@ impl Turn<'_> {
             if db::is_about_the_file(error) {
                 return done; // the whole turn fails
             }
+            // `RAISE(ROLLBACK)` has undone the earlier writes too, and later ones would each commit alone.
+            if needs_savepoint && self.is_autocommit() {
+                let code = rusqlite::ffi::Error::new(rusqlite::ffi::SQLITE_ABORT_ROLLBACK);
+                return Err(rusqlite::Error::SqliteFailure(
+                    code,
+                    Some(error.to_string()),
+                ));
+            }
 
             if needs_savepoint {
                 self.prepare_cached("ROLLBACK TO one")?.execute([])?;

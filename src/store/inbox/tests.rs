@@ -210,3 +210,15 @@ fn a_write_that_fails_alone_undoes_only_itself() -> Result<()> {
     }
     Ok(())
 }
+
+#[test]
+fn a_write_that_ends_the_transaction_fails_its_turn() {
+    let failed = inbox_with(|turn| {
+        turn.execute_batch(
+            "CREATE TRIGGER no BEFORE INSERT ON meta BEGIN SELECT RAISE(ROLLBACK, 'no'); END",
+        )?;
+        queue(turn, message("earlier"))?;
+        turn.alone(|turn| turn.execute_batch("INSERT INTO meta VALUES ('a', '')"))
+    });
+    assert!(failed.is_err_and(|error| db::is_about_the_file(&error)));
+}

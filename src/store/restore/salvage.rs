@@ -25,10 +25,16 @@ pub(crate) fn copy_readable(from: &Path, to: &Path) -> rusqlite::Result<Option<V
         row.get::<_, String>(0)
     });
     let broken_triggers = triggers::broken(from).unwrap_or_default();
-    if verdict.is_ok_and(|verdict| verdict == "ok") && broken_triggers.is_empty() {
-        return from
-            .execute("VACUUM INTO ?1", [to.to_string_lossy()])
-            .map(|_| None);
+    if verdict.is_ok_and(|verdict| verdict == "ok") {
+        // That estimate can be wrong. SQLite loads the triggers of the copy, because it could write to it.
+        let copied = from.execute("VACUUM INTO ?1", [to.to_string_lossy()]);
+        let loaded = copied.and_then(|_| {
+            Connection::open(to)?.execute_batch("SELECT 1 FROM sqlite_schema LIMIT 0")
+        });
+        if loaded.is_ok() || broken_triggers.is_empty() {
+            return loaded.map(|_| None);
+        }
+        let _ = std::fs::remove_file(to);
     }
 
     // The list of tables can be damaged too.

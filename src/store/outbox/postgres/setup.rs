@@ -10,18 +10,21 @@ const LACKS_IDENTITY: &str = "
     FROM pg_class WHERE oid = to_regclass('onceward.server')
      AND (relreplident = 'n' OR relreplident = 'd' AND NOT EXISTS (SELECT FROM pg_index WHERE indrelid = pg_class.oid AND indisprimary))";
 
-/// The tables on which row-level security applies to this role, or to the owner of our view and
-/// triggers, which run as that role. NULL if there is none. Nothing shows whether a policy hides a
+/// The tables on which row-level security applies to this role, or to an owner of our view or of our
+/// functions, which run as their owners. NULL if there is none. Nothing shows whether a policy hides a
 /// row. They are listed, because a search of `pg_class` would slow every round.
 pub(super) const SECURED_TABLES: &str = "
     SELECT pg_catalog.string_agg(name, ', ') FROM pg_catalog.unnest(ARRAY[
       'onceward.agent', 'onceward.outbox', 'onceward.outbox_key', 'onceward.outbox_request', 'onceward.pause',
       'onceward.pause_confirmation', 'onceward.report', 'onceward.schema_version', 'onceward.server', 'onceward.suppress']) AS name
      WHERE pg_catalog.row_security_active(pg_catalog.to_regclass(name))
-        OR (SELECT secured.relrowsecurity AND NOT (rolsuper OR rolbypassrls)
-               AND (secured.relforcerowsecurity OR NOT pg_catalog.pg_has_role(view.relowner, secured.relowner, 'USAGE'))
-              FROM pg_catalog.pg_class AS secured, pg_catalog.pg_class AS view JOIN pg_catalog.pg_roles ON pg_roles.oid = view.relowner
-             WHERE secured.oid = pg_catalog.to_regclass(name) AND view.oid = pg_catalog.to_regclass('onceward.waiting'))";
+        OR (SELECT CASE WHEN secured.relrowsecurity THEN EXISTS (
+                     SELECT FROM pg_catalog.pg_roles AS owner
+                      WHERE owner.oid IN (SELECT relowner FROM pg_catalog.pg_class WHERE oid = pg_catalog.to_regclass('onceward.waiting')
+                                          UNION ALL SELECT proowner FROM pg_catalog.pg_proc WHERE pronamespace = secured.relnamespace AND prosecdef)
+                        AND NOT (rolsuper OR rolbypassrls)
+                        AND (secured.relforcerowsecurity OR NOT pg_catalog.pg_has_role(owner.oid, secured.relowner, 'USAGE'))) END
+              FROM pg_catalog.pg_class AS secured WHERE secured.oid = pg_catalog.to_regclass(name))";
 
 /// Fails if [`SECURED_TABLES`] has found any.
 pub(super) fn refuse_secured(server: &Server, tables: Option<String>) -> Result<(), DbError> {
