@@ -1,4 +1,4 @@
-//! Two files in the state directory that describe the last start: the settings that worked, or why
+//! Two files that describe the last start: the settings that worked, or why
 //! it failed. They are not in a database, because a start can fail before it opens one.
 
 use std::fs;
@@ -26,19 +26,33 @@ pub(crate) struct Failure {
 }
 
 impl Failure {
-    pub(crate) fn read(state_dir: &Path) -> Option<Self> {
-        serde_json::from_slice(&fs::read(state_dir.join(FAILURE)).ok()?).ok()
+    pub(crate) fn read(folder: &Path) -> Option<Self> {
+        serde_json::from_slice(&fs::read(folder.join(FAILURE)).ok()?).ok()
     }
 
-    pub(crate) fn write(&self, state_dir: &Path) -> io::Result<()> {
-        replace(&state_dir.join(FAILURE), &serde_json::to_string(self)?)
+    pub(crate) fn read_all(settings: &Settings) -> impl Iterator<Item = Self> {
+        folders(settings).filter_map(Self::read)
     }
+
+    /// Returns whether some folder has taken it.
+    pub(crate) fn write(&self, settings: &Settings) -> bool {
+        let json = serde_json::json!(self).to_string();
+        folders(settings).any(|folder| replace(&folder.join(FAILURE), &json).is_ok())
+    }
+}
+
+/// Where a failure is recorded. The socket's folder is usually in memory, so a full disk does not affect it.
+fn folders(settings: &Settings) -> impl Iterator<Item = &Path> {
+    let beside_socket = settings.listen.socket.parent();
+    std::iter::once(settings.agent.state_dir.as_path()).chain(beside_socket)
 }
 
 /// Records that the agent runs with these settings.
 pub(crate) fn record_success(settings: &Settings) {
     let state_dir = &settings.agent.state_dir;
-    let _ = fs::remove_file(state_dir.join(FAILURE));
+    for folder in folders(settings) {
+        let _ = fs::remove_file(folder.join(FAILURE));
+    }
 
     let text = settings.text.as_str();
     if working_settings(state_dir, &settings.file).as_deref() != Some(text)

@@ -10,6 +10,7 @@ use rustix::process::{Pid, Signal, kill_process};
 
 use crate::shared_commits::{close_gate, opt_out, post, start_with_gate, wait_at_gate};
 use crate::support::{Agent, World, programs, wait, wait_limit};
+use crate::unattended::Receiver;
 
 /// An ext4 of its own under the databases of a world. Only root can mount one.
 struct Disk<'a> {
@@ -214,6 +215,46 @@ fn f18_a_full_disk_stops_everything_until_there_is_room() {
     disk.make_room();
     ids.iter().for_each(|id| world.ends(id, "SENT", 1));
     agent.stop();
+}
+
+#[test]
+#[ignore = "needs root and a loop device"]
+fn f18_a_start_without_space_or_inodes_raises_one_alert_that_says_so() {
+    for lack in ["disk is full", "no free inodes"] {
+        let hook = Receiver::start();
+        let world = World::with(&format!("[alert]\nwebhook = '{}'", hook.url("/hook")));
+        let disk = Disk::under(&world, 100 << 20);
+        world.start().stop();
+        for name in ["inbox", "outbox"] {
+            // The last connection deletes the side files.
+            world.open(name).execute_batch("VACUUM").unwrap();
+        }
+
+        if lack == "disk is full" {
+            disk.fill();
+        } else {
+            let create = |number| File::create(disk.state.join(format!("ballast{number}")));
+            assert!((0..).any(|number: u32| create(number).is_err()));
+        }
+        for _ in 0..2 {
+            let said = world.command(&["run"]).unwrapped();
+            assert!(said.contains(lack), "{said}");
+        }
+        let alerts = hook.with("cannot start");
+        assert!(
+            matches!(&alerts[..], [one] if one.contains(lack)),
+            "{alerts:?}"
+        );
+        let said = world.command(&["check"]).unwrapped();
+        assert!(said.contains(lack), "{said}");
+
+        disk.make_room();
+        let agent = world.start();
+        world.hurry("its end", || {
+            hook.with("Resolved: The agent cannot start").len() == 1
+        });
+        agent.stop();
+    }
 }
 
 #[test]

@@ -347,5 +347,8 @@ fn free_space(state_dir: &Path) -> Result<String, String> {
             disk::FREE_MIN >> 20
         ));
     }
-    Ok(text)
+    match disk::lack(state_dir) {
+        Some(lack) => Err(format!("{text}, but {lack}")),
+        None => Ok(text),
+    }
 }

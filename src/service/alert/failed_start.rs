@@ -39,7 +39,7 @@ pub(crate) fn report_failed_start(path: &Path, why: &str, is_retried: bool) {
     let databases = own_files::identity(state_dir);
     let now_ms = clock::wall_ms();
     let is_recent = |told_ms: i64| (now_ms - told_ms).abs() < clock::ms(REPEAT_EVERY);
-    if Failure::read(state_dir).is_some_and(|known| {
+    if Failure::read_all(&current).any(|known| {
         known.why == why
             && !own_files::is_outdated(why, &known.databases, state_dir)
             && known.told_ms.is_some_and(is_recent)
@@ -53,9 +53,9 @@ pub(crate) fn report_failed_start(path: &Path, why: &str, is_retried: bool) {
             told_ms,
             databases: databases.clone(),
         };
-        failure.write(state_dir)
+        failure.write(&current)
     };
-    if record(None).is_err() && is_retried {
+    if !record(None) && is_retried {
         return; // without a record, every attempt would raise an alert
     }
 
@@ -68,7 +68,7 @@ pub(crate) fn report_failed_start(path: &Path, why: &str, is_retried: bool) {
     let news = Alert::for_administrator(english, korean::failed_start(), "onceward check")
         .with_recovery(&current);
     if systemd::extending_timeout("reporting a failed start", || tell(&alert, &news)) {
-        let _ = record(Some(now_ms));
+        record(Some(now_ms));
     }
 }
 

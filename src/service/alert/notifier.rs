@@ -98,7 +98,7 @@ impl Notifier {
             next_try: clock::mono(),
             was_rejected: false,
             empty_search: None,
-            follows_failed_start: Failure::read(&settings.agent.state_dir).is_some(),
+            follows_failed_start: Failure::read_all(settings).next().is_some(),
             hook,
         }
     }

@@ -184,10 +184,11 @@ impl Survey<'_> {
         let rows = inbox::destinations(self.inbox)?;
         for destination in &self.settings.destinations {
             let name = &destination.name;
-            self.account(destination)?;
+            let row = rows.iter().find(|row| row.name == *name);
+            let condition = row.and_then(DestinationRow::condition);
+            self.account(destination, condition == Some(DestinationCondition::Closed))?;
             self.client_certificate(destination);
 
-            let row = rows.iter().find(|row| row.name == *name);
             if let Some(why) = row.and_then(|row| row.reports.as_ref()) {
                 let headline = format!("Delivery reports from {name} cannot be fetched");
                 self.add(ReportsFailing, Warning, name, headline)
@@ -211,8 +212,13 @@ impl Survey<'_> {
         Ok(())
     }
 
-    /// A low balance, and a balance or an opt-out list that cannot be fetched.
-    fn account(&mut self, destination: &DestinationSettings) -> rusqlite::Result<()> {
+    /// A low balance, and a balance or an opt-out list that cannot be fetched. While the destination is down,
+    /// its own problem explains the latter.
+    fn account(
+        &mut self,
+        destination: &DestinationSettings,
+        is_down: bool,
+    ) -> rusqlite::Result<()> {
         let name = &destination.name;
         let facts = AccountFacts::read(self.inbox, destination)?;
 
@@ -230,11 +236,11 @@ impl Survey<'_> {
             (VendorOptOutsFailing, "opt-out list", facts.opt_out_error),
         ];
         for (kind, what, error) in errors {
-            if let Some(why) = error {
+            if let Some(why) = error.filter(|_| !is_down) {
                 let headline = format!("The {what} of {name} cannot be fetched");
                 self.add(kind, Warning, name, headline)
                     .because(reason::detail(&why))
-                    .advise("Check that the credentials may read it");
+                    .advise("If this lasts while the vendor is reachable, check that the credentials may read it");
             }
         }
         Ok(())

@@ -77,7 +77,7 @@ fn skip_to(world: &World, hour: i64) {
 }
 
 /// An HTTP server that records every request, and gives each the same response.
-struct Receiver {
+pub struct Receiver {
     address: SocketAddr,
     requests: Arc<Mutex<Vec<String>>>,
     /// The status and the body. With `None`, the connection stays open and silent.
@@ -85,7 +85,7 @@ struct Receiver {
 }
 
 impl Receiver {
-    fn start() -> Self {
+    pub fn start() -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
         let this = Self {
             address: listener.local_addr().expect("bound"),
@@ -114,7 +114,7 @@ impl Receiver {
         this
     }
 
-    fn url(&self, path: &str) -> String {
+    pub fn url(&self, path: &str) -> String {
         format!("http://{}{path}", self.address)
     }
 
@@ -123,7 +123,7 @@ impl Receiver {
     }
 
     /// The requests so far that contain this text.
-    fn with(&self, text: &str) -> Vec<String> {
+    pub fn with(&self, text: &str) -> Vec<String> {
         self.requests
             .lock()
             .expect("sound")

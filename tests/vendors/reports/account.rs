@@ -223,3 +223,18 @@ fn a_plain_check_starts_no_trial_after_any_reported_trouble() {
         world.status(&spared) == "SENT"
     });
 }
+
+#[test]
+fn a_balance_that_cannot_be_fetched_is_no_problem_of_its_own_during_an_outage() {
+    let world = World::with(super::SOLAPI);
+    world.faults(&["path=/cash,status=500"]);
+    let _agent = world.start();
+    let has = |kind| world.command(&["status", "--json"]).out.contains(kind);
+    world.hurry("the balance is unknown", || has("BALANCE_UNKNOWN"));
+
+    world.faults(&["path=/cash,status=500", "status=401"]);
+    let payload = format!("'{}'", super::SMS);
+    world.insert_with("a", &[("destination", "'sol'"), ("payload", &payload)]);
+    world.hurry("the destination is closed", || has("CLOSED"));
+    assert!(!has("BALANCE_UNKNOWN"));
+}
