@@ -41,6 +41,7 @@ pub(crate) enum Remainder {
     Offsite,
     Conditions,
     Jobs,
+    /// Other versions of the customer's keys, whether they wait or not.
     WaitingVersions,
 }
 
@@ -69,7 +70,7 @@ impl Remainder {
             Self::Offsite => format!("Off-site snapshots keep the data for up to {detail} days, as long as `backup --offsite` keeps running."),
             Self::Conditions => format!("The list {detail} remembers its --where conditions, except for values unique to this customer. If a condition may have referred to the customer, specify the conditions again in the next update."),
             Self::Jobs => format!("{detail} can bring the customer's messages back. Run `erase` again afterwards."),
-            Self::WaitingVersions => format!("Other versions of the customer's messages have another number, so they are not erased and can still be sent: {detail}. They may name the customer. Cancel them by their IDs unless they should go."),
+            Self::WaitingVersions => format!("Other versions of the customer's messages have another number, so they are not erased: {detail}. They may name the customer. Cancel any that still waits and should not go. You can erase that number too, but that also takes its other messages."),
             Self::Replica => "A replica, such as Litestream's, still has the data. Once the erasure is complete with Litestream stopped, delete the replica and the hidden .*-litestream folder beside each database, and start Litestream again.".into(),
         };
         Leftover {

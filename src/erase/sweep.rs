@@ -292,7 +292,7 @@ impl<'a> Sweep<'a> {
             self.leave(Remainder::RemovedSource, source);
         }
 
-        let versions = waiting_versions(&*operator.read()?, &seen)?;
+        let versions = other_versions(&*operator.read()?, &seen)?;
         if !versions.is_empty() {
             self.leave(
                 Remainder::WaitingVersions,
@@ -336,9 +336,9 @@ impl<'a> Sweep<'a> {
     }
 }
 
-/// The ids of the waiting messages that share an event with one that was `seen`, but have another
-/// recipient.
-fn waiting_versions(
+/// The ids of the messages that share an event with one that was `seen`, but have another recipient, and
+/// still have their text.
+fn other_versions(
     inbox: &rusqlite::Connection,
     seen: &HashMap<(String, String), Effect>,
 ) -> rusqlite::Result<BTreeSet<String>> {
@@ -359,7 +359,7 @@ fn waiting_versions(
     for (source, key) in events {
         for version in event_group::members(inbox, source, &key)? {
             let is_seen = seen.contains_key(&(version.source, version.message.dedup_key));
-            if version.status.is_waiting() && !is_seen {
+            if !version.wiped && !is_seen {
                 ids.insert(version.message.message_id.to_string());
             }
         }

@@ -6,7 +6,8 @@ use serde::{Deserialize, Serialize};
 
 use super::{Covers, OptOutsChanged, find, of_jobs, origin, record, replicate, scope, sync};
 use crate::base::text::remark::remark;
-use crate::model::recipient::{Recipient, RecipientError};
+use crate::base::text::shell;
+use crate::model::recipient::{self, Recipient, RecipientError};
 use crate::operations::{Operator, Refusal, Request};
 use crate::store::inbox::rules::names::Names;
 use crate::store::inbox::{By, Did};
@@ -34,13 +35,16 @@ impl Request for RemoveOptOuts {
     fn answer(&self, operator: &Operator, who: &str) -> Result<OptOutsChanged, Refusal> {
         let scope = scope::normalize(&self.covers, operator)?;
         let mut result = OptOutsChanged::default();
-        let mut valid = Vec::new();
+        let (mut places, mut valid) = (Vec::new(), Vec::new());
         for (at, text) in self.recipients.iter().enumerate() {
             match Recipient::parse(text, operator.settings.agent.region) {
                 Err(error @ (RecipientError::Empty | RecipientError::TooLong)) => {
                     result.bad.push((at, error.to_string()))
                 }
-                _ => valid.push(text.trim().to_owned()),
+                _ => {
+                    places.push(at);
+                    valid.push(text.trim().to_owned());
+                }
             }
         }
 
@@ -80,10 +84,26 @@ impl Request for RemoveOptOuts {
         }
         let ways_back = origin::ways_back(operator, &notes)?;
 
+        for (at, text) in places.into_iter().zip(&valid) {
+            let is_removed = |scope| !matches.exact(text, scope).is_empty();
+            if scopes.iter().any(is_removed) {
+                continue;
+            }
+            let commands = commands_to_lift(operator, &matches, text).join(" and ");
+            if !commands.is_empty() {
+                let why = format!(
+                    "nothing was removed, because its opt-out has another scope. To lift that, run {commands}"
+                );
+                result.bad.push((at, why));
+            }
+        }
+        result.bad.sort();
+
         let deleted = delete(operator, matches, valid.clone(), scopes.clone())?;
         let spellings = [valid.clone(), deleted.spellings].concat();
         result.changed = deleted.recipients;
-        result.unchanged = valid.len() as u32 - result.changed;
+        result.unchanged = (self.recipients.len() - result.bad.len()) as u32;
+        result.unchanged = result.unchanged.saturating_sub(result.changed);
 
         for scope in &scopes {
             replicate::removals(operator, &spellings, scope, &mut result);
@@ -107,6 +127,27 @@ impl Request for RemoveOptOuts {
 
         Ok(result.summarize("removed", "not there"))
     }
+}
+
+/// The commands that remove each of a recipient's opt-outs.
+fn commands_to_lift(operator: &Operator, matches: &Matches, text: &str) -> Vec<String> {
+    let mut commands = BTreeSet::new();
+    for scope in matches.scopes(&recipient::keys(text, operator.settings.agent.region)) {
+        let mut command = format!("`onceward suppress remove {}", shell::quoted(text));
+        for (flag, value) in [
+            ("dest", &scope.destination),
+            ("channel", &scope.channel),
+            ("class", &scope.class),
+        ] {
+            if !value.is_empty() {
+                command += &format!(" --{flag} {}", shell::quoted(value));
+            }
+        }
+        if !matches.exact(text, &scope).is_empty() {
+            commands.insert(command + "`");
+        }
+    }
+    Vec::from_iter(commands)
 }
 
 #[derive(Default)]

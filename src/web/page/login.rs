@@ -148,7 +148,7 @@ pub(super) fn required(words: &Words) -> Answer {
     let text = say!(
         words,
         "Chat apps have their own browser, so choose “Open in browser” in the app’s menu. If you have never signed in, or your sign-in has ended, you need a sign-in link. {ask}",
-        "메신저는 자체 브라우저를 쓰므로 메뉴에서 ‘다른 브라우저로 열기’를 선택하세요. 로그인한 적이 없거나 로그인이 만료되었다면 접속 링크가 필요합니다. {ask}"
+        "메신저는 자체 브라우저를 쓰므로 메뉴에서 ‘다른 브라우저로 열기’를 선택하세요. 로그인한 적이 없거나 로그인이 종료되었다면 접속 링크가 필요합니다. {ask}"
     );
     unauthorized(words, title, &text)
 }
@@ -160,15 +160,15 @@ pub(super) fn ended(words: &Words) -> Answer {
     let text = say!(
         words,
         "Your sign-in has ended. {ask}",
-        "로그인이 만료되었습니다. {ask}"
+        "로그인이 종료되었습니다. {ask}"
     );
     unauthorized(words, title, &text)
 }
 
 fn ask_for_link(words: &Words) -> &'static str {
     words.say(
-        "Ask your administrator to run `onceward page --name NAME`, with `--send-lists` if you also send messages.",
-        "서버 담당자에게 요청해 주세요. `onceward page --name 이름`으로 만들며, 메시지도 보내려면 `--send-lists`를 붙입니다.",
+        "Ask your administrator to run “onceward page --name NAME”, with “--send-lists” if you also send messages.",
+        "서버 담당자에게 요청해 주세요. ‘onceward page --name 이름’으로 만들며, 메시지도 보내려면 ‘--send-lists’를 붙입니다.",
     )
 }
 

@@ -16,7 +16,7 @@
 //! - Back after an action neither says that it failed, nor offers it again (`back.rs`).
 //! - No login gets the content of a message whose route has `hide_text` (`hidden.rs`).
 //! - A read-only login gets no full number, also not in a key or a note. No login gets an erased
-//!   one (`masking.rs`).
+//!   one from a message (`masking.rs`), but the customer's opt-out can still show it.
 
 mod account_failures;
 mod act;

@@ -260,9 +260,24 @@ fn erase_names_the_waiting_versions_that_it_leaves() {
             code,
             &format!("onceward erase --to {customer} {flag}"),
         );
-        assert_has(&said, &[&format!("can still be sent: {original}.")]);
+        assert_has(&said, &[&format!("are not erased: {original}.")]);
         assert!(!said.contains(&correction), "{said}");
     }
+}
+
+#[test]
+fn erase_names_the_replaced_version_with_her_mistyped_number_until_that_is_erased() {
+    let branch = Branch::quiet("K");
+    let [mistyped, customer] = ["", ""].map(|digits| branch.customer(digits));
+    branch.run("onceward pause");
+    let original = branch.order("order", &mistyped, "Hello, Kim");
+    branch.order("order", &customer, "Hello, Kim");
+    branch.run("onceward release --replace order");
+
+    let said = branch.run(&format!("onceward erase --to {customer} --yes"));
+    assert_has(&said, &[&original, "also takes its other messages"]);
+    let said = branch.run(&format!("onceward erase --to {mistyped} --yes"));
+    assert!(!said.contains("Other versions"), "{said}");
 }
 
 #[test]

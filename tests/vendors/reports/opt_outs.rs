@@ -142,3 +142,19 @@ fn an_opt_out_after_erasure_keeps_no_number_and_lasts_until_it_is_removed() {
         world.ends(&advertise("+82 10-0000-0001"), status, requests);
     }
 }
+
+#[test]
+fn a_removal_that_lifts_nothing_fails_and_prints_the_command_that_does() {
+    let world = World::new();
+    world.exits(0, &["suppress", "add", "01020000001", "--channel", "sms"]);
+
+    let said = world.command(&["suppress", "remove", "010-2000-0001"]);
+    said.exited_with_one_of(&[65]);
+    let command = "suppress remove 010-2000-0001 --channel sms";
+    assert!(said.unwrapped().contains(command), "{}", said.text());
+
+    for _ in 0..2 {
+        world.exits(0, &Vec::from_iter(command.split(' ')));
+    }
+    assert_eq!(world.rows("outbox", "SELECT count(*) FROM suppress"), "0");
+}

@@ -134,8 +134,8 @@ fn explain(words: &Words, Leftover { code, detail, .. }: &Leftover) -> String {
         ),
         Remainder::WaitingVersions => say!(
             words,
-            "Other versions of the customer’s messages have another number, so they are not erased and can still be sent. They may name the customer. Open each one, and press “Do not send” unless it should go.",
-            "키는 같고 받는 번호가 다른 메시지는 삭제되지 않으며, 아직 발송될 수 있습니다. 이 고객의 이름이 들어 있을 수 있으니, 보내면 안 되는 메시지는 열어서 ‘보내지 않기’를 눌러 주세요."
+            "Other versions of the customer’s messages have another number, so they are not erased. They may name the customer. Open each one, and press “Do not send” if it still waits and should not go. You can erase that number too, but that also takes its other messages.",
+            "키는 같고 받는 번호가 다른 메시지는 삭제되지 않으며, 이 고객의 이름이 들어 있을 수 있습니다. 아직 대기 중이고 보내면 안 되는 메시지는 열어서 ‘보내지 않기’를 눌러 주세요. 그 번호도 삭제할 수 있지만, 그 번호로 보낸 다른 메시지도 함께 삭제됩니다."
         ),
         Remainder::Replica => say!(
             words,
