@@ -969,8 +969,9 @@ SELECT inbox.id, coalesce(
 
 CREATE VIEW v_record AS
   -- Was this customer told? One row per message, with its state and what it waits for. Times are in UTC.
-  -- Numbers are in international form: search for phone = '+821012345678', because '010-1234-5678' finds nothing.
-  -- phone becomes NULL after [retention] bodies (30 days by default), or after `onceward erase`. Search by dedup_key then.
+  -- phone is in international form: search for '+821012345678'. recipient is the number as the application wrote it.
+  -- text is what the customer reads, or else the template's name. It is NULL for a kind with hide_text.
+  -- All three become NULL after [retention] bodies (30 days by default), or after `onceward erase`. Search by dedup_key then.
   -- Input that was refused, as for a mistyped number, has no row here. The table unused_input has its key and cause.
   -- SENT means only that the vendor has accepted the message. It has arrived if delivery = 'DELIVERED'.
   -- With ERROR or in_doubt = 1, the customer may have it. With resent = 1, a resent copy has its own result, in a newer row.
@@ -982,7 +983,7 @@ SELECT id, message_id, source, dedup_key, kind, destination, phone, status, deli
                        AND copy.dedup_key > inbox.dedup_key || '#' AND copy.dedup_key < inbox.dedup_key || '$'
                        AND copy.status NOT IN ('CANCELLED', 'SKIPPED')) AS INTEGER) AS resent,
        (SELECT waits_for FROM wait_reason WHERE wait_reason.id = inbox.id) AS waits_for,
-       iif(delivery = 'UNDELIVERED' AND status = 'SENT',
+       iif(delivery = 'UNDELIVERED' AND status = 'SENT' AND coalesce(reason, '') NOT GLOB 'UNDELIVERED:*',
            (SELECT text FROM report WHERE report.message_id = inbox.message_id AND report.delivery = 'UNDELIVERED' ORDER BY report.id DESC),
            reason) AS reason,
        attempts, vendor_ref, strftime('%Y-%m-%dT%H:%M:%SZ', created_at_ms / 1000, 'unixepoch') AS created_at,
@@ -990,7 +991,22 @@ SELECT id, message_id, source, dedup_key, kind, destination, phone, status, deli
        strftime('%Y-%m-%dT%H:%M:%SZ', updated_at_ms / 1000, 'unixepoch') AS changed_at,
        (SELECT iif(updated_at_ms < ends_ms, day, NULL) FROM calendar
          WHERE starts_ms <= updated_at_ms ORDER BY starts_ms DESC LIMIT 1) AS day,
-       (SELECT replaced_by FROM replacement WHERE replacement.id = inbox.id) AS replaced_by
+       (SELECT replaced_by FROM replacement WHERE replacement.id = inbox.id) AS replaced_by,
+       (SELECT coalesce(
+                 -- The customer gets the fallback from a vendor without Kakao, and after a failure there.
+                 iif(message_type IN ('SMS', 'LMS'), json_extract(body, '$.text'), NULL),
+                 (SELECT coalesce(json_extract(body, '$.text'), json_extract(body, '$.recontent.sms.message'),
+                                  json_extract(body, '$.recontent.lms.message'))
+                    FROM report WHERE report.message_id = inbox.message_id AND failed_channel NOT IN ('', 'sms', 'all')),
+                 json_extract(body, '$.alimtalk.text'), json_extract(body, '$.brand.text'), json_extract(body, '$.text'),
+                 (SELECT json_extract(part.value, '$.message') FROM json_each(body, '$.content') AS part
+                   WHERE part.key = json_extract(body, '$.type') AND part.type = 'object'),
+                 json_extract(body, '$.template'), json_extract(body, '$.alimtalk.template'))
+          FROM (SELECT coalesce(rendered_payload, payload) AS body)
+         WHERE fingerprint IS NULL AND json_valid(body) AND NOT EXISTS (
+                 SELECT 1 FROM json_each(coalesce((SELECT value FROM meta WHERE key = 'hidden kinds'), '["*"]')) AS pattern
+                  WHERE inbox.kind GLOB pattern.value)) AS text,
+       nullif(recipient, '') AS recipient
   FROM inbox WHERE source IN known_source AND role IS NOT 'TOMBSTONE';
 
 CREATE VIEW v_queue AS

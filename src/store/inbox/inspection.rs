@@ -1,5 +1,5 @@
 //! Facts that the agent stores only so that plain SQL can read them: its heartbeat, its problems,
-//! local days and normalised numbers.
+//! local days, normalised numbers and the kinds whose text is hidden.
 
 use std::time::Duration;
 
@@ -9,6 +9,7 @@ use jiff::tz::TimeZone;
 use rusqlite::{Connection, params};
 
 use crate::base::clock::{self, DAY_MS};
+use crate::config::Route;
 use crate::model::problem::Problem;
 use crate::model::recipient::{self, Region};
 use crate::store::db::Lossy;
@@ -112,6 +113,18 @@ pub(crate) fn store_problems(
 pub(crate) fn store_heartbeat(inbox: &Connection, now_ms: i64) -> rusqlite::Result<()> {
     set_meta(inbox, Meta::Running, "")?;
     set_meta(inbox, Meta::Seen, &now_ms.to_string())
+}
+
+pub(crate) fn store_hidden_kinds(inbox: &Connection, routes: &[Route]) -> rusqlite::Result<()> {
+    // In a route, only `*` is special.
+    let as_glob = |route: &Route| route.kind.replace('[', "[[]").replace('?', "[?]");
+    let hiding = routes.iter().filter(|route| route.hides_text);
+    let patterns = serde_json::Value::from_iter(hiding.map(as_glob)).to_string();
+
+    if meta(inbox, Meta::HiddenKinds)?.as_ref() == Some(&patterns) {
+        return Ok(());
+    }
+    set_meta(inbox, Meta::HiddenKinds, &patterns)
 }
 
 /// Makes `calendar` cover the first message, today, and the next year. Rebuilds it after a change

@@ -56,6 +56,8 @@ keys! {
     Running = "running" => Backup,
     Seen = "seen" => Backup,
     TimeZone = "time zone" => Backup,
+    /// The kinds with `hide_text`, as a JSON array of GLOB patterns. Without it, the views show no text.
+    HiddenKinds = "hidden kinds" => Dropped,
     ClockEpoch = "clock epoch" => Backup,
     PhonesMissing = "phones missing" => Union,
 

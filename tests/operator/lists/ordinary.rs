@@ -287,6 +287,7 @@ fn a_jobs_reminder_asks_for_a_call_only_after_another_name_or_number_or_an_earli
         (true, OTHER.to_owned(), 0),
         (true, loan("A", 1, "25 14:00"), 0),
         (true, loan("B", 1, "11 14:00"), 1),
+        (true, loan("B", 1, "11 16:00"), 1),
         (true, loan("A", 2, "11 14:00"), 1),
         (true, loan("A", 1, "10 09:00"), 1),
         (false, OTHER.to_owned(), 1),

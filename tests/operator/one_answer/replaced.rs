@@ -39,10 +39,13 @@ impl Scene {
         self.world.hurry(expected, || self.sql(sql) == expected);
     }
 
-    /// The first row of "Was this customer told?", asked by key.
+    /// The first row of "What did we tell this customer?", asked by key.
     fn told(&self) -> String {
-        let by_key = cookbook()[0].replace("phone = '+821012345678'", "dedup_key = 'it'");
-        self.sql(&by_key)
+        let query = cookbook().remove(0).replace(", told.text", "");
+        let (select, _) = query.split_once("asked.phone =").expect("a condition");
+        self.sql(&format!(
+            "{select}asked.dedup_key = 'it' ORDER BY asked.id DESC"
+        ))
     }
 
     /// The numbers of today's messages that the cookbook lists as not arrived.

@@ -155,6 +155,57 @@ fn the_cookbook_answers_with_the_agent_running_and_stopped() {
 }
 
 #[test]
+fn the_views_show_the_text_and_the_number_as_written_unless_hidden_or_erased() {
+    let hiding =
+        |kind| format!("[[route]]\nkind = '{kind}'\ndestination = 'gateway'\nhide_text = true\n");
+    let world = World::with(&hiding("CODE[1]*"));
+    world.exits(0, &["pause"]);
+    for (kind, payload) in [
+        (
+            "TEXT",
+            r#"{"text": "At #{time}", "variables": {"time": "14:00"}, "alimtalk": {"template": "T", "text": "Kakao"}}"#,
+        ),
+        (
+            "CODE1",
+            r#"{"type": "sms", "content": {"sms": {"message": "Native"}}}"#,
+        ),
+        ("CODE[1]_A", r#"{"text": "123456"}"#),
+        ("UNRENDERED", r#"{"template": "missing"}"#),
+        ("OWN", r#"{"type": "\"", "content": "x"}"#),
+        ("BROKEN", "{"),
+    ] {
+        let [quoted, payload] = [kind, payload].map(|text| format!("'{text}'"));
+        let columns = [
+            ("kind", &*quoted),
+            ("payload", &*payload),
+            ("recipient", "'010-1234-5678'"),
+        ];
+        world.insert_with(kind, &columns);
+    }
+    let _agent = world.start();
+    let texts = || {
+        let sql = "SELECT group_concat(kind || '=' || text, ' ') FROM (SELECT * FROM v_record ORDER BY id)";
+        world.rows("inbox", sql)
+    };
+    let written = "SELECT count(*) FROM v_queue WHERE recipient = '010-1234-5678'";
+    slowly("all are ingested", || world.rows("inbox", written) == "6");
+    assert_eq!(texts(), "TEXT=Kakao CODE1=Native UNRENDERED=missing");
+    assert!(world.rows("inbox", &cookbook()[0]).contains("Native"));
+
+    let settings = std::fs::read_to_string(world.path("onceward.toml")).unwrap();
+    world.write("onceward.toml", &settings.replace("CODE[1]*", "*E?"));
+    world.exits(0, &["reload"]);
+    assert!(texts().contains("123456"));
+    world.write("onceward.toml", &settings.replace("CODE[1]*", "CODE*"));
+    world.exits(0, &["reload"]);
+    assert_eq!(texts(), "TEXT=Kakao UNRENDERED=missing");
+
+    world.exits(0, &["erase", "--to", "01012345678", "--yes"]);
+    let left = "SELECT count(text), count(recipient), count(*) FROM v_record";
+    assert_eq!(world.rows("inbox", left), "0|0|6");
+}
+
+#[test]
 fn the_cookbook_selects_by_age_within_one_day() {
     let world = World::new();
     world.exits(0, &["pause"]);

@@ -1,5 +1,5 @@
 //! Changes the text of an inbox's view without a format version, which would prevent a downgrade.
-//! Such a view must keep its columns, and read only what the current format has.
+//! Such a view must keep its columns in their order, and read only what the current format has.
 //!
 //! A migration revises the views in its transaction. Any other file must open without a write, as on a
 //! full disk, so the dispatcher's first turn revises them.
