@@ -3,6 +3,8 @@
 /// Parts of a report's detail, and their meaning in English and Korean. The first that fits counts.
 #[rustfmt::skip]
 const MEANINGS: &[(&[&str], &str, &str)] = &[
+    (&["no report of the fallback"], "No report of the fallback text came within three days, so it may still have arrived",
+        "대체 문자의 결과가 3일 동안 오지 않았습니다. 대체 문자는 도착했을 수도 있습니다"),
     (&["phone switched off"], "The phone was switched off", "휴대전화 전원이 꺼져 있었습니다"),
     (&["phone storage full"], "The phone’s storage was full", "휴대전화의 메시지 저장 공간이 가득 찼습니다"),
     (&["no coverage", "cannot be located", "phone busy", "could not be reached", "gave up retrying"],

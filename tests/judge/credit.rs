@@ -125,9 +125,9 @@ fn lose_and_send_again(payload: &str) {
     let backup = backup.to_str().expect("UTF-8");
     world.exits(0, &["backup", backup]);
     agent.kill();
-    world.skip(Duration::from_secs(86_400));
+    world.skip(Duration::from_secs(3 * 86_400));
 
-    // After a day, the agent records an inferred loss. A form from before that resends nothing.
+    // After three days, the agent records an inferred loss. A form from before that resends nothing.
     let wait_for_the_record = || wait_for_reports(&world, "UNDELIVERED", CUSTOMERS);
 
     world.faults(&[]);

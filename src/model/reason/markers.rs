@@ -3,6 +3,8 @@
 
 /// The outbox's reason for a SENT message that was not delivered.
 pub(crate) const UNDELIVERED: &str = "UNDELIVERED: the vendor has reported that it did not arrive";
+/// The reason, in the inbox too, if that is only assumed.
+pub(crate) const NO_FALLBACK_REPORT: &str = "UNDELIVERED: it failed on its first channel, and no report of the fallback came within three days";
 /// Holds a message that was fetched from a shared outbox, until the action that fetched it is
 /// applied.
 pub(crate) const FETCHED: &str = "HOLD: fetched from the shared outbox";

@@ -262,6 +262,11 @@ fn cause(group: &Explained, name: &str) -> String {
             "It will not be retried".to_owned()
         }
         Some(ReasonCode::VendorRejected) => "They will not be retried".to_owned(),
+        // An accepted message has this reason only if its failure is assumed.
+        Some(ReasonCode::Undelivered) if group.trouble.status == Status::Sent => {
+            "No report of the fallback came within three days, so that may still have arrived"
+                .to_owned()
+        }
         Some(code) => code.meaning().trim_end_matches('.').to_owned(),
     };
 

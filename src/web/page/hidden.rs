@@ -156,6 +156,7 @@ fn without_detail(reason: Reason<'_>) -> String {
         _ if reason.settlement().is_some() => {
             code.with(reason.detail.split(" (").next().unwrap_or_default())
         }
+        _ if code.with(reason.detail) == markers::NO_FALLBACK_REPORT => code.with(reason.detail),
         _ if reason.lacks_kakao_channel() => code.with(NEEDS_KAKAO_CHANNEL),
         _ => code.with(""),
     }

@@ -18,7 +18,7 @@ use super::{Visit, redirect};
 use crate::model::condition::DestinationCondition;
 use crate::model::lifecycle::Status;
 use crate::model::message::MessageId;
-use crate::model::reason::Reason;
+use crate::model::reason::{Reason, markers};
 use crate::operations::destinations::status::DestinationStatus;
 use crate::operations::messages::queries::queue::{Extent, Page, Summary};
 use crate::operations::messages::queries::successor::Successor;
@@ -321,7 +321,12 @@ impl Visit<'_> {
         one: &Summary,
     ) -> Result<Option<String>, Refusal> {
         let report = self.failure_report(reader, one)?;
-        Ok(report.and_then(|report| self.words.report_reason(&report)))
+        let why = report.and_then(|report| self.words.report_reason(&report));
+        if one.reason.as_deref() != Some(markers::NO_FALLBACK_REPORT) {
+            return Ok(why);
+        }
+        let first = why.map(|why| full_stop(&why) + " ").unwrap_or_default();
+        Ok(Some(first + &self.words.reason(one.reason.as_deref())))
     }
 
     /// The report that has made a message undelivered.

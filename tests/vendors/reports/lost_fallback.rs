@@ -120,8 +120,8 @@ fn only_a_persons_answer_resends_it_and_that_waives_nothing_else() {
     report(&world, &ids[0], 4100);
     assert_eq!(world.count("CANCELLED"), 1);
 
-    world.skip(Duration::from_secs(86_400));
-    world.hurry("a day has passed", || {
+    world.skip(Duration::from_secs(3 * 86_400));
+    world.hurry("three days have passed", || {
         result(&world, &ids[3]) == "SENT UNDELIVERED"
     });
     world.exits(1, &["resend", "handled", "--yes"]);
@@ -243,15 +243,15 @@ fn a_script_is_not_advised_to_name_it() {
 }
 
 #[test]
-fn a_bulk_cancellation_makes_a_script_skip_it_even_after_a_day() {
+fn a_bulk_cancellation_makes_a_script_skip_it_even_after_three_days() {
     let world = world(WEBHOOK);
     let _agent = world.start();
     let id = send(&world, "a", ALIMTALK);
     fail_on_kakao(&world, &id, 9070);
     world.exits(0, &["cancel", "--all", "--kind", "K"]);
 
-    world.skip(Duration::from_secs(86_400));
-    world.hurry("a day has passed", || {
+    world.skip(Duration::from_secs(3 * 86_400));
+    world.hurry("three days have passed", || {
         result(&world, &id) == "SENT UNDELIVERED"
     });
     let said = world.exits(0, &["resend", "--undelivered"]);
@@ -261,4 +261,49 @@ fn a_bulk_cancellation_makes_a_script_skip_it_even_after_a_day() {
     assert_eq!(copies(&world), "");
     on_terminal(&world, &["resend", "a"], "y");
     assert_eq!(copies(&world), "a");
+}
+
+#[test]
+fn a_fallback_has_three_days_for_its_report_and_then_no_failure_is_claimed() {
+    let world = world(WEBHOOK);
+    let agent = world.start();
+    let ids = ["late", "silent", "text"].map(|key| send(&world, key, ALIMTALK));
+    for id in &ids[..2] {
+        fail_on_kakao(&world, id, 7319);
+    }
+    let problems = || world.rows("inbox", "SELECT dedup_key, problem FROM v_attention");
+
+    world.skip(Duration::from_secs(53 * 3_600));
+    world.hurry("an ordinary report is overdue", || !problems().is_empty());
+    assert_eq!(problems(), "text|NO_RESULT");
+    report(&world, &ids[0], 6642);
+    assert_eq!(result(&world, &ids[0]), "SENT DELIVERED");
+
+    const NONE_CAME: &str = "no report of the fallback came";
+    let reason = |database, table| {
+        world.rows(
+            database,
+            &format!("SELECT reason FROM {table} WHERE dedup_key = 'silent'"),
+        )
+    };
+    world.skip(Duration::from_secs(20 * 3_600));
+    world.hurry("the wait ends", || {
+        reason("outbox", "outbox").contains(NONE_CAME)
+    });
+    assert!(reason("inbox", "v_record").contains(NONE_CAME));
+    assert!(
+        world
+            .command(&["show", "silent"])
+            .unwrapped()
+            .contains(NONE_CAME)
+    );
+
+    world.hurry("the alert says so", || {
+        agent.log().contains("may still have arrived")
+    });
+
+    report(&world, &ids[1], 4401);
+    wait("the report replaces that", || {
+        reason("outbox", "outbox").contains("has reported")
+    });
 }

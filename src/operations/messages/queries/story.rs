@@ -9,7 +9,7 @@ use super::summary::{Summary, batch_of};
 use crate::base::clock;
 use crate::base::text::shell;
 use crate::model::lifecycle::Status;
-use crate::model::reason::{Reason, ReasonCode};
+use crate::model::reason::{Reason, ReasonCode, markers};
 use crate::model::reports::Delivery;
 use crate::model::wait::WaitReason;
 use crate::operations::destinations::obstacle::Obstacles;
@@ -348,6 +348,11 @@ impl Telling<'_> {
     fn delivery(&self) -> &'static str {
         match self.record.delivery() {
             Some(Delivery::Delivered) => " It was delivered.",
+            Some(Delivery::Undelivered)
+                if self.record.reason.as_deref() == Some(markers::NO_FALLBACK_REPORT) =>
+            {
+                " It failed on its first channel, and no report of the fallback came within three days."
+            }
             Some(Delivery::Undelivered) => " It was not delivered: see the report.",
             _ => "",
         }

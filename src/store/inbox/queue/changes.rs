@@ -21,6 +21,7 @@ pub(crate) fn reason_in_outbox<'a>(
 ) -> Option<&'a str> {
     match (status, delivery.and_then(Delivery::parse)) {
         (Status::Pending | Status::Sending, _) => None,
+        (_, Some(Delivery::Undelivered)) if reason == Some(markers::NO_FALLBACK_REPORT) => reason,
         (Status::Sent, Some(Delivery::Undelivered)) => Some(UNDELIVERED),
         _ => reason,
     }

@@ -83,9 +83,10 @@ impl Turn<'_> {
             if !destination.as_deref().is_some_and(&has_reports) {
                 continue;
             }
-            // A message that an operator has settled has no report to wait for.
+            // A message that an operator has settled has no report to wait for, and a fallback has longer.
             self.prepare_cached(
-                "UPDATE inbox SET reason = ?2, change = ?3 WHERE id = ?1 AND ifnull(reason, '') NOT GLOB 'SETTLE:*'",
+                "UPDATE inbox SET reason = ?2, change = ?3 WHERE id = ?1 AND ifnull(reason, '') NOT GLOB 'SETTLE:*'
+                    AND NOT EXISTS (SELECT 1 FROM report WHERE message_id = inbox.message_id AND +fallback_open)",
             )?
             .execute(params![id, reason, self.next_change()])?;
         }

@@ -24,7 +24,7 @@ static IS_UNPAID: LazyLock<&str> = LazyLock::new(|| {
     rest.split_once("-- end").map_or(rest, |(lines, _)| lines)
 });
 
-/// SQL that selects the rows of `inbox` with such a loss, until they become UNDELIVERED after a day.
+/// SQL that selects the rows of `inbox` with such a loss, until they become UNDELIVERED after three days.
 pub(in crate::store::inbox) fn without_result_sql() -> String {
     format!(
         "id IN (SELECT (SELECT id FROM inbox AS lost WHERE lost.message_id = unpaid.message_id AND lost.delivery IS NULL AND lost.status = 'SENT')

@@ -16,16 +16,16 @@ use rusqlite::params;
 use super::ALL_CHANNELS;
 use crate::model::lifecycle::Status;
 use crate::model::message::{DestinationName, MessageId};
-use crate::model::reason::ReasonCode;
+use crate::model::reason::{ReasonCode, markers};
 use crate::model::reports::{Delivery, status_after_report};
 use crate::policy::{channel, consent};
 use crate::store::db::{Lossy, from_row};
 use crate::store::inbox::rules::lost_fallback;
 use crate::store::inbox::{Fact, Signal, Turn};
 
-/// How long to wait for the result of a vendor's fallback message. The message then counts as
-/// undelivered, but not as a proven failure.
-const FALLBACK_TIMEOUT_MS: i64 = 86_400_000;
+/// How long to wait for the result of a vendor's fallback message, which can take 52 hours at BizPpurio. The
+/// message then counts as undelivered, but not as a proven failure.
+const FALLBACK_TIMEOUT_MS: i64 = 3 * 86_400_000;
 
 /// The message that the reports are about.
 struct Subject {
@@ -173,17 +173,24 @@ impl Turn<'_> {
     /// Marks a message as undelivered if no report of its fallback came in time, for example
     /// because the account has no fallbacks.
     pub(crate) fn expire_fallbacks(&self, limit: u32) -> rusqlite::Result<()> {
-        let ids: Vec<i64> = self
+        let overdue: Vec<(i64, bool)> = self
             .prepare_cached(
-                "SELECT inbox.id FROM report CROSS JOIN inbox USING (message_id) WHERE fallback_open AND at_ms < ?1 LIMIT ?2",
+                "SELECT inbox.id, inbox.delivery IS NULL FROM report CROSS JOIN inbox USING (message_id) WHERE fallback_open AND at_ms < ?1 LIMIT ?2",
             )?
-            .query_map(params![self.now_ms - FALLBACK_TIMEOUT_MS, limit], |row| row.get(0))?
+            .query_map(params![self.now_ms - FALLBACK_TIMEOUT_MS, limit], |row| Ok((row.get(0)?, row.get(1)?)))?
             .collect::<rusqlite::Result<_>>()?;
 
-        for id in ids {
+        for (id, lacks_result) in overdue {
             let subject = self.subject(id)?;
             self.store_failure(&subject.message_id, Some(Failure::Unproven))?;
+            if !lacks_result {
+                continue;
+            }
             self.store_delivery(&subject, Delivery::Undelivered)?;
+            self.prepare_cached(
+                "UPDATE inbox SET reason = ?2 WHERE id = ?1 AND status = 'SENT' AND delivery = 'UNDELIVERED' AND ifnull(reason, '') NOT GLOB 'SETTLE:*'",
+            )?
+            .execute(params![id, markers::NO_FALLBACK_REPORT])?;
         }
         Ok(())
     }
@@ -269,11 +276,11 @@ impl Turn<'_> {
         // NO_RESULT.
         let change = (subject.status == Status::Sent).then(|| self.next_change());
         let noted = self.prepare_cached(
-            "UPDATE inbox SET delivery = ?2, reason = iif(reason GLOB 'NO_RESULT:*', NULL, reason),
+            "UPDATE inbox SET delivery = ?2, reason = iif(reason GLOB 'NO_RESULT:*' OR reason = ?4, NULL, reason),
                               change = CASE WHEN 'UNDELIVERED' IN (?2, delivery) OR reason GLOB 'NO_RESULT:*' THEN coalesce(?3, change) ELSE change END
-              WHERE id = ?1 AND delivery IS NOT 'DELIVERED' AND delivery IS NOT ?2",
+              WHERE id = ?1 AND delivery IS NOT 'DELIVERED' AND (delivery IS NOT ?2 OR reason = ?4)",
         )?
-        .execute(params![subject.id, delivery, change])?;
+        .execute(params![subject.id, delivery, change, markers::NO_FALLBACK_REPORT])?;
 
         if noted == 1 && delivery == Delivery::Delivered {
             self.count(&subject.destination, "DELIVERED", 1);
