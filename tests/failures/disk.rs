@@ -10,7 +10,7 @@ use rustix::process::{Pid, Signal, kill_process};
 
 use crate::shared_commits::{close_gate, opt_out, post, start_with_gate, wait_at_gate};
 use crate::support::{Agent, World, programs, wait, wait_limit};
-use crate::unattended::Receiver;
+use crate::unattended::{Receiver, write_secret};
 
 /// An ext4 of its own under the databases of a world. Only root can mount one.
 struct Disk<'a> {
@@ -222,7 +222,8 @@ fn f18_a_full_disk_stops_everything_until_there_is_room() {
 fn f18_a_start_without_space_or_inodes_raises_one_alert_that_says_so() {
     for lack in ["disk is full", "no free inodes"] {
         let hook = Receiver::start();
-        let world = World::with(&format!("[alert]\nwebhook = '{}'", hook.url("/hook")));
+        let world = World::with("[alert]\nwebhook = 'file:hook'");
+        write_secret(&world, "hook", &hook.url("/hook"));
         let disk = Disk::under(&world, 100 << 20);
         world.start().stop();
         for name in ["inbox", "outbox"] {

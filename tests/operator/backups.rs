@@ -215,6 +215,7 @@ fn an_applications_sound_tables_and_triggers_fail_no_backup() {
     application.execute("ATTACH ?1 AS queue", [path]).unwrap();
     let schema = "CREATE TABLE queue.notes (id); CREATE TRIGGER queue.t AFTER INSERT ON queue.notes BEGIN SELECT 1; END";
     application.execute_batch(schema).unwrap();
+    drop(application);
 
     let sound = backup(&world, &world.path("usb"), "2");
     let said = world.exits(0, &["restore", sound.to_str().unwrap()]);

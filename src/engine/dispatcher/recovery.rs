@@ -30,7 +30,6 @@ pub(super) fn clean_up(
         turn.follow_renames(settings)
     })?;
     subscribe(&turn, settings)?;
-    inspection::store_hidden_kinds(&turn, &settings.routes)?;
 
     let lost = turn.recover()?;
     turn.unblock(None)?;
@@ -78,7 +77,6 @@ pub(super) fn follow_reload(
 ) -> rusqlite::Result<()> {
     turn.follow_renames(settings)?;
     subscribe(turn, settings)?;
-    inspection::store_hidden_kinds(turn, &settings.routes)?;
     if reloaded.have_hours_changed {
         turn.forget_waits_for_hours()?;
     }

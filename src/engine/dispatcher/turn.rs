@@ -147,7 +147,10 @@ impl Dispatcher {
         };
         if has_new_settings {
             planner.restore_accounts(plan)?;
-            planner.attempt("update the views", |turn| INBOX.revise_views(turn))?;
+            planner.attempt("update the views", |turn| {
+                inbox::inspection::store_hidden_kinds(turn, &settings.routes)?;
+                INBOX.revise_views(turn)
+            })?;
         }
 
         // 2. Apply what has arrived, beginning with what a failed commit has left.

@@ -40,7 +40,7 @@ fn set_quiet_hours(world: &World) {
     edit(world, "[agent]", &format!("[agent]\n{QUIET}"));
 }
 
-fn write_secret(world: &World, name: &str, text: &str) {
+pub fn write_secret(world: &World, name: &str, text: &str) {
     let new = world.path("secret.new");
     std::fs::write(&new, text).expect("written");
     std::fs::set_permissions(&new, Permissions::from_mode(0o600)).expect("set");
