@@ -41,7 +41,7 @@ pub(crate) enum Remainder {
     Offsite,
     Conditions,
     Jobs,
-    /// Other versions of the customer's keys, whether they wait or not.
+    // They need not wait, but the API shows this name.
     WaitingVersions,
 }
 

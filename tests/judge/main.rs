@@ -184,18 +184,25 @@ fn round(mut dice: Rng) {
     );
 }
 
-/// The databases have the same events, so a second price is held again at its release, as the twin
-/// of another source's message. Unless people have released it earlier, it needs two releases now.
+/// The databases have the same events, so most messages are held as the twins of another source's. No
+/// bulk release sends one of those beside another version of its key, so the last ones are named.
 fn release_all(world: &World) {
-    let release = ["release", "--all", "--both", "--state", "HELD", "--yes"];
-    world.exits(0, &release);
-
-    let other_holds = "SELECT count(*) FROM inbox WHERE status = 'HELD'
-                          AND NOT (dedup_key GLOB '*#*' AND reason GLOB 'OTHER_SOURCE:*')";
-    assert_eq!(world.ask("inbox", other_holds), Some(0));
-    if world.count("HELD") > 0 {
-        world.exits(0, &release);
+    for flags in [&["--all", "--both"], &["--held-for", "OTHER_SOURCE"]] {
+        let release = [&["release", "--state", "HELD", "--yes"], &flags[..]].concat();
+        world.command(&release).exited_with_one_of(&[0, 1]);
     }
+
+    let held = |condition| {
+        let sql = format!("SELECT message_id FROM inbox WHERE status = 'HELD' AND {condition}");
+        world.rows("inbox", &sql)
+    };
+    assert_eq!(held("reason NOT GLOB '*OTHER_SOURCE:*'"), "");
+    let ids = held("TRUE");
+    if !ids.is_empty() {
+        let release = ["release", "--yes"].into_iter().chain(ids.lines());
+        world.exits(0, &Vec::from_iter(release));
+    }
+    assert_eq!(world.count("HELD"), 0);
 }
 
 /// The agent's own outbox, and those of two applications.

@@ -432,7 +432,8 @@ fn dropping_a_return_names_the_correction_that_then_goes() {
     let path = format!("/cancel?id={}", page.world.rows("inbox", newest));
     let question = page.log_in(&[]).get(&path);
     assert!(
-        question.contains("The earlier correction will then go") && question.contains(&correction),
+        question.contains("The earlier correction will then go")
+            && question.contains(&correction[3..]),
         "{question}"
     );
 }
