@@ -140,7 +140,7 @@ fn an_invalid_action_holds_the_scheduled_message_that_it_names() {
         shop.reason("a")
     );
 
-    shop.exits(0, &["release", "--all", "--state", "HELD", "--yes"]);
+    shop.exits(0, &["release", "--held-for", "ROW_CHANGED", "--yes"]);
     shop.expect(&format!("a=SENT b=SENT c=SENT {parked}"));
 }
 

@@ -28,7 +28,7 @@ fn undelivered(world: &World, key: &str) -> String {
 }
 
 #[test]
-fn cancel_stops_the_copy_and_leaves_a_held_conflict() {
+fn cancel_stops_the_copy_and_a_held_conflict() {
     let world = World::with(SOLAPI);
     let _agent = world.start();
     undelivered(&world, "order");
@@ -47,11 +47,11 @@ fn cancel_stops_the_copy_and_leaves_a_held_conflict() {
     assert_eq!(world.status(&copy), "PENDING");
     has(
         &world.exits(1, &["cancel", "order"]),
-        &format!("{conflict} has the same key"),
+        &format!("the held correction {conflict}"),
     );
     assert_eq!(
         [world.status(&copy), world.status(&conflict)],
-        ["CANCELLED", "HELD"]
+        ["CANCELLED", "CANCELLED"]
     );
 }
 

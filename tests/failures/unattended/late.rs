@@ -347,7 +347,7 @@ fn limits_count_a_backlog_by_when_it_was_meant_to_go() {
     wait("all are decided", || {
         world.count("SENT") + world.count("HELD") == 117
     });
-    assert_eq!(sql(&world, held), "flooding:|10\nrepeating:|29");
+    assert_eq!(sql(&world, held), "daily:|2\nflooding:|10\nrepeating:|29");
 
     // One that is released later, or has waited for the morning, is also compared with those that
     // have overtaken it.
@@ -358,6 +358,6 @@ fn limits_count_a_backlog_by_when_it_was_meant_to_go() {
     });
     assert_eq!(
         sql(&world, held),
-        "flooding:|10\novertaken:|1\nrepeating:|29"
+        "daily:|2\nflooding:|10\novertaken:|1\nrepeating:|29"
     );
 }

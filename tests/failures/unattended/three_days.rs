@@ -15,14 +15,14 @@ fn per_step() -> i64 {
 }
 
 /// Inserts the messages of the last three hours. Of every 20, one is urgent, two are advertising,
-/// four have a deadline, and four are reminders. Each customer gets about three a day, all with the
-/// same text.
+/// four have a deadline, and four are reminders. Each customer gets about three a day, with
+/// different texts.
 fn insert_step(world: &World, step: i64) {
     let sql = r#"
         WITH RECURSIVE n(i) AS (SELECT ?1 * ?2 UNION ALL SELECT i + 1 FROM n WHERE i + 1 < (?1 + 1) * ?2),
              m AS (SELECT i, i % 20 AS sort, ?3 - 10800000 * ((?1 + 1) * ?2 - i) / ?2 AS at FROM n)
         INSERT INTO outbox (dedup_key, kind, recipient, payload, class, priority, created_at_ms, not_before_ms, expires_at_ms)
-        SELECT 'event:' || i, iif(sort BETWEEN 7 AND 10, 'REMINDER', 'ORDER'), printf('0105555%04d', i % ?4), '{"text":"hello"}',
+        SELECT 'event:' || i, iif(sort BETWEEN 7 AND 10, 'REMINDER', 'ORDER'), printf('0105555%04d', i % ?4), json_object('text', 'hello ' || i),
                iif(sort IN (1, 2), 'ADVERTISING', 'TRANSACTIONAL'), iif(sort = 0, 0, 5), at,
                iif(sort BETWEEN 7 AND 10, at + 600000, NULL), iif(sort BETWEEN 3 AND 6, at + 21600000, NULL) FROM m"#;
     world

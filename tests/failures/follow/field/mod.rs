@@ -180,8 +180,8 @@ fn a_repeat_that_differs_is_reported_unless_its_route_keeps_the_first() {
     let reported = "VISIT:41|dedup_key\nVISIT:42|not_before_ms\nb|payload";
     side_by_side(
         [
-            ("", reported, "HELD"),
-            ("on_conflict = 'keep_first'", "b|payload", "SENT"),
+            ("", reported, "HELD a=HELD"),
+            ("on_conflict = 'keep_first'", "b|payload", "SENT a=PENDING"),
         ],
         |(option, expected, moved)| {
             let shop = Shop::new(with_route(option), "WAL");
@@ -221,7 +221,7 @@ fn a_repeat_that_differs_is_reported_unless_its_route_keeps_the_first() {
             shop.order("last");
 
             shop.expect(&format!(
-                "VISIT:=CANCELLED VISIT:={moved} a=PENDING b=PENDING last=SENT"
+                "VISIT:=CANCELLED VISIT:={moved} b=PENDING last=SENT"
             ));
             assert_eq!(shop.unused(), expected);
             assert!(shop.exits(0, &["status"]).contains("source shop"));
