@@ -338,7 +338,7 @@ fn only_an_ambiguous_american_date_is_read_month_first() {
         );
     }
 
-    assert!(preview(&world, &["4.3.2036"], &[]).contains("workbook"));
+    assert!(preview(&world, &["4.3.2036"], &[]).contains("--date-order"));
 }
 
 #[test]

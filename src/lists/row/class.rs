@@ -18,7 +18,7 @@ pub(super) fn check(
     batch: &Definition,
 ) -> Result<(), Remark> {
     if options.notice && composer.is_advertising {
-        return Err(is_no_notice(options, batch));
+        return Err(is_no_notice());
     }
 
     if !options.is_trial {
@@ -28,21 +28,11 @@ pub(super) fn check(
     check_selection(composer, options)
 }
 
-fn is_no_notice(options: &ListOptions, batch: &Definition) -> Remark {
-    let (english, korean) = if options.advertising || batch.is_advertising {
-        ("the list is advertising", "광고 명단이어서")
-    } else if options.template.is_some() {
-        ("the template is advertising", "광고 템플릿이어서")
-    } else {
-        (
-            "the text has the marks of advertising",
-            "내용에 광고 표시가 있어",
-        )
-    };
+fn is_no_notice() -> Remark {
     remark!(
         remark_code::NOT_ADVERTISING,
-        "{english}, so this cannot be a notice. Give a notice its own text and list, or send this as advertising",
-        "{korean} 안내로 보낼 수 없습니다. 안내라면 내용을 따로 써서 새 명단으로 보내고, 광고라면 광고로 보내 주세요"
+        "the list, its template or the marks in its text say that this is advertising, so it cannot be a notice. Give a notice its own text and list, or send this as advertising",
+        "명단이나 템플릿, 내용의 표시가 광고이므로 안내로 보낼 수 없습니다. 안내라면 내용을 따로 써서 새 명단으로 보내고, 광고라면 광고로 보내 주세요"
     )
 }
 

@@ -204,7 +204,7 @@ fn advertising_cannot_be_called_a_notice() {
     says(
         &desk.run("a", "(광고) Sale", "--notice"),
         65,
-        "has the marks of advertising",
+        "cannot be a notice",
     );
     says(
         &desk.run("a", "Sale", "--notice|--advertising"),
@@ -216,7 +216,7 @@ fn advertising_cannot_be_called_a_notice() {
     says(
         &desk.run("a", "Closed", "--notice|--update"),
         65,
-        "the list is advertising",
+        "cannot be a notice",
     );
     says(
         &desk.run("b", "Sale", "--notice|--at=3d"),
@@ -242,11 +242,7 @@ fn advertising_cannot_be_called_a_notice() {
         "--template=reminder",
         "--notice",
     ];
-    says(
-        &desk.world.command(&send),
-        65,
-        "the template is advertising",
-    );
+    says(&desk.world.command(&send), 65, "cannot be a notice");
 }
 
 #[test]
