@@ -169,7 +169,7 @@ fn a_correction_waits_in_line_with_its_original_and_then_holds_it() {
 
 #[test]
 #[ignore = "needs PostgreSQL"]
-fn a_third_version_holds_a_replacement_that_was_handed_back_and_a_reschedule_moves_both() {
+fn a_third_version_holds_a_replacement_after_a_restart_and_a_reschedule_moves_both() {
     let server = Server::start();
     let world = agents(1, server.port, "").remove(0);
     let agent = world.start();
@@ -179,7 +179,7 @@ fn a_third_version_holds_a_replacement_that_was_handed_back_and_a_reschedule_mov
     world.ends(&id_of(&server, "Bob"), "HELD", 0);
     world.exits(0, &["release", "--replace", &robert, "--yes"]);
     agent.stop();
-    assert_eq!(server.count("PENDING"), 1);
+    assert_eq!(world.count("PENDING"), 1);
 
     let _agent = world.start();
     insert(&server, "Rob", 5);

@@ -110,11 +110,11 @@ fn f13_f23_f24_copies_at_once_other_content_and_events_that_come_again() {
     // The rows are gone, and the events come again.
     server.sql("DELETE FROM onceward.outbox WHERE status = 'SENT'");
     insert(r#"{"a":1,"b":2}"#);
-    assert_eq!(
-        server.sql("SELECT count(*) FROM onceward.outbox"),
-        "20",
-        "only those that are held"
-    );
+    wait("the returns are judged", || {
+        server.sql(
+            "SELECT count(*) FROM onceward.outbox WHERE status <> 'PUBLISHED' OR reason IS NULL",
+        ) == "0"
+    });
     let totals = worlds[0].vendor.ledger().totals();
     assert_eq!((totals.arrived, totals.messages), (20, 20));
     running.into_iter().for_each(Agent::stop);

@@ -257,6 +257,7 @@ fn an_agents_own_earlier_names_stop_nothing_and_end_with_the_job() {
 #[ignore = "needs PostgreSQL"]
 fn a_job_shuts_out_the_agents_that_would_not_wait_for_it() {
     let server = Server::start();
+    server.admit_old_agents();
     let world = &servers(&server, 1)[0];
     server.sql(
         "INSERT INTO onceward.agent (id, version, told, run, seen_at, compared)
@@ -280,9 +281,15 @@ fn a_job_shuts_out_the_agents_that_would_not_wait_for_it() {
 #[ignore = "needs PostgreSQL"]
 fn an_outbox_that_is_too_old_for_jobs_serves_one_agent_and_not_two() {
     let server = Server::start();
-    server.sql(
-        "DROP TABLE onceward.pause, onceward.pause_confirmation, onceward.report; UPDATE onceward.schema_version SET version = 4",
+    let format_4 = concat!(
+        include_str!("../../src/store/db/migrations/postgres/0001_initial.sql"),
+        include_str!("../../src/store/db/migrations/postgres/0002_schema_version.sql"),
+        include_str!("../../src/store/db/migrations/postgres/0003_requests.sql"),
+        include_str!("../../src/store/db/migrations/postgres/0004_orm_inserts.sql"),
     );
+    server.sql(&format!(
+        "DROP SCHEMA onceward CASCADE; DO $old$ BEGIN {format_4} END $old$; UPDATE onceward.schema_version SET version = 4"
+    ));
     let world = &servers(&server, 1)[0];
     let _agent = world.start();
     run_job(world, "ADVERTISING");
@@ -290,7 +297,7 @@ fn an_outbox_that_is_too_old_for_jobs_serves_one_agent_and_not_two() {
     wait("it goes", || server.count("SENT") == 1);
 
     server.sql(
-        "INSERT INTO onceward.agent (id, version, told, seen_at, compared) VALUES ('web2', '', 0, now(), onceward.server_id())",
+        "INSERT INTO onceward.agent (id, version, told, seen_at, compared) VALUES ('web2', '0.19.0', 0, now(), onceward.server_id())",
     );
     wait("it alerts", || {
         status(world).contains("too old to tell the other agents")

@@ -149,6 +149,7 @@ fn only_a_new_schema_with_new_agents_has_the_short_wait() {
 #[ignore = "needs PostgreSQL"]
 fn the_page_stops_all_servers_and_names_the_silent_one() {
     let server = Server::start();
+    server.admit_old_agents();
     server.sql(
         "INSERT INTO onceward.agent (id, version, told, seen_at) VALUES ('web2:state', '0.2.0', 0, now())",
     );

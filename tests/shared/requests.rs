@@ -84,6 +84,7 @@ fn two_agents_answer_requests_for_free_and_finished_rows() {
             book("a", 1),
             conflict,
             book("later", 1),
+            book("too late", 1),
             book("earlier", 9),
         ],
     );
@@ -96,7 +97,7 @@ fn two_agents_answer_requests_for_free_and_finished_rows() {
             reschedule("later", 0) + &reschedule("later", 5),
             "APPLIED APPLIED",
         ),
-        (reschedule("later", 25), "REFUSED"),
+        (reschedule("too late", 25), "REFUSED"),
         (reschedule("earlier", 0), "APPLIED"),
         (book("at once", 0) + &cancel("at once"), "APPLIED"),
         (cancel("new") + &book("new", 0), "UNKNOWN_KEY"),
@@ -168,6 +169,7 @@ fn an_owner_applies_the_requests_of_its_downtime_even_if_its_claim_was_lost() {
 #[ignore = "needs PostgreSQL and PgBouncer"]
 fn requests_exclude_old_agents_and_are_numbered_in_commit_order() {
     let server = Server::start();
+    server.admit_old_agents();
     let attempt = |sql: &str| {
         server.sql(&format!(
             "DO $$ BEGIN {sql} EXCEPTION WHEN raise_exception THEN NULL; END $$"

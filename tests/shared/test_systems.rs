@@ -78,6 +78,7 @@ fn it_claims_nothing_beside_production_even_while_that_is_stopped() {
 #[ignore = "needs PostgreSQL"]
 fn test_systems_share_an_outbox_after_an_upgrade_and_until_one_goes_live() {
     let server = Server::start();
+    server.admit_old_agents();
     let worlds = agents(2, server.port, "");
     for world in &worlds {
         edit_settings(world, "[agent]", STAGING);

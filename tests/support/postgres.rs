@@ -216,6 +216,11 @@ impl Server {
         standby
     }
 
+    /// As in an outbox that has not been migrated yet.
+    pub fn admit_old_agents(&self) {
+        self.sql("UPDATE onceward.schema_version SET oldest_agent = '0.1.0'");
+    }
+
     /// Number of sessions with this `wait_event`. `SyncRep` is a commit that waits for a standby.
     pub fn sessions_waiting_for(&self, event: &str) -> u32 {
         self.sql(&format!(

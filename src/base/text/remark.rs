@@ -24,13 +24,16 @@ pub(crate) enum Remedy {
     /// Upload the file under this list's name.
     OtherList(String),
     /// Say which of a column's values mean that the customer has agreed to advertising.
-    Values {
-        column: String,
-        values: Vec<String>,
-        may_ignore: bool,
-    },
+    Values(Box<ColumnValues>),
     /// Say whether the day or the month comes first.
     DateOrder,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub(crate) struct ColumnValues {
+    pub(crate) column: String,
+    pub(crate) values: Vec<String>,
+    pub(crate) may_ignore: bool,
 }
 
 impl Remark {

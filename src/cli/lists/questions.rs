@@ -1,7 +1,7 @@
 //! What `send` asks a person at a terminal. Each question changes the options, and returns the flags
 //! with which a script gives the same answer.
 
-use crate::base::text::remark::Remedy;
+use crate::base::text::remark::{ColumnValues, Remedy};
 use crate::base::text::shell;
 use crate::base::text::time::DateOrder;
 use crate::cli::input;
@@ -44,12 +44,12 @@ pub(super) fn values(
     why: String,
     options: &mut ListOptions,
 ) -> Result<String, Refusal> {
-    let (column, values, may_ignore) = match remedy {
-        Remedy::Values {
-            column,
-            values,
-            may_ignore,
-        } if values.len() <= VALUES_MAX => (column, values, may_ignore),
+    let ColumnValues {
+        column,
+        values,
+        may_ignore,
+    } = match remedy {
+        Remedy::Values(found) if found.values.len() <= VALUES_MAX => *found,
         _ => return Err(Refusal::new(Kind::BadData, why)),
     };
 

@@ -56,16 +56,10 @@ pub(crate) fn rows_need_class() -> String {
 /// A remark's text, followed by the command-line options that resolve it.
 pub(crate) fn explain(remark: &Remark) -> String {
     // A remark does not offer to ignore a column that plainly refuses an advertisement.
-    let offers_to_ignore = matches!(
-        remark.remedy,
-        Some(
-            Remedy::IgnoreColumn
-                | Remedy::Values {
-                    may_ignore: true,
-                    ..
-                }
-        )
-    );
+    let offers_to_ignore = match &remark.remedy {
+        Some(Remedy::Values(found)) => found.may_ignore,
+        other => *other == Some(Remedy::IgnoreColumn),
+    };
     let options = match remark.code.as_str() {
         remark_code::CONSENT_COLUMN | remark_code::LOSES_CONDITION if offers_to_ignore => {
             " (--where 'COLUMN=VALUE' or --ignore-column COLUMN)"

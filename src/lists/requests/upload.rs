@@ -98,7 +98,7 @@ impl Request for PreviewOrAsk {
                 Ok(Previewed::NeedsClass(explain(&remark)))
             }
             Err(ListError::Input(ref remark))
-                if let Some(remedy @ Remedy::Values { .. }) = &remark.remedy =>
+                if let Some(remedy @ Remedy::Values(_)) = &remark.remedy =>
             {
                 Ok(Previewed::NeedsValues(remedy.clone(), explain(remark)))
             }

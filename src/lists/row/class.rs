@@ -6,7 +6,7 @@
 //! needs no such word.
 
 use super::compose::Composer;
-use crate::base::text::remark::{Remark, Remedy, remark};
+use crate::base::text::remark::{ColumnValues, Remark, Remedy, remark};
 use crate::lists::options::ListOptions;
 use crate::model::remark_code;
 use crate::spreadsheet::meaning::on_one_line;
@@ -94,7 +94,7 @@ fn check_consent_columns(composer: &Composer<'_>, is_running: bool) -> Result<()
             "{name} 열은 수신 동의 여부로 보입니다. ‘{title}’에서 동의한 값을 골라 주세요"
         )
     };
-    Err(remark.offering(Remedy::Values {
+    Err(remark.offering(Remedy::Values(Box::new(ColumnValues {
         column: mailing.unique_name(*column),
         values: mailing
             .selected_cells(*column)
@@ -102,7 +102,7 @@ fn check_consent_columns(composer: &Composer<'_>, is_running: bool) -> Result<()
             .map(on_one_line)
             .collect(),
         may_ignore,
-    }))
+    }))))
 }
 
 /// Refuses a list that selects its customers by their consent to advertising, and would reach them
