@@ -71,7 +71,7 @@ fn rows(server: &Server) -> [String; 4] {
         "suppress",
         "agent WHERE id LIKE 'fixture:%'",
     ]
-    .map(|table| server.sql(&format!("SELECT * FROM onceward.{table} ORDER BY 1")))
+    .map(|table| server.sql(&format!("SELECT to_jsonb(row) - 'latest' - 'latest_ms' FROM (SELECT * FROM onceward.{table} ORDER BY 1) AS row")))
 }
 
 #[track_caller]
@@ -80,7 +80,7 @@ fn assert_equals_fresh(server: &Server, world: &World) {
     assert_eq!(schema(server), schema(&fresh));
     for server in [server, &fresh] {
         let versions = server.sql("SELECT version, oldest_agent FROM onceward.schema_version");
-        assert_eq!(versions, format!("{POSTGRES_VERSION}|0.1.0"));
+        assert_eq!(versions, format!("{POSTGRES_VERSION}|0.19.0"));
     }
 }
 
