@@ -36,7 +36,7 @@ fn a_failure_is_final_only_on_every_channel() {
     }
     let silent = send(&world, "the fallback never reports", WITH_FALLBACK);
     report(&world, &silent, 7319);
-    world.skip(Duration::from_secs(25 * 3_600));
+    world.skip(Duration::from_secs(73 * 3_600));
     wait("it is shown, without proof", || {
         result(&world, &silent) == "SENT UNDELIVERED"
     });
