@@ -85,6 +85,7 @@ const WISHES: &[&[&str]] = &[
     &["hold", "--all", "--to", "0004"],
     &["release", "--all", "--yes"],
     &["release", "--all", "--yes"],
+    &["release", "--held-for", "OTHER_SOURCE", "--yes"],
     &["cancel", "--all", "--to", "0017"],
     &["suppress", "add", "01000000019"],
     &["check", "--ledger"],
