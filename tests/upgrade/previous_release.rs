@@ -112,7 +112,7 @@ fn its_agent_shares_an_outbox_until_it_is_refused_and_again_after_a_downgrade() 
     insert(&server, "last");
     let latecomer = Previous.world(&settings);
     let mut refused = Previous.start(&latecomer);
-    refused.wait_for_log(env!("CARGO_PKG_VERSION"));
+    refused.wait_for_log("Install a newer Onceward");
     assert_eq!(status(&server, "last"), "PENDING");
     refused.stop();
 

@@ -158,7 +158,7 @@ impl Fleet<'_> {
     fn migrate(&self, index: usize) {
         let world = self.hosts[index].world;
         assert_eq!(version(&world.path("app.db")), self.old_versions[1]);
-        Current.run(world, &["migrate"]);
+        Current.run(world, &["migrate", "app"]);
         assert_eq!(version(&world.path("app.db")), OUTBOX_VERSION);
     }
 }
@@ -241,14 +241,15 @@ fn upgrade_under_load(release: Release) {
         fleet.run_stage("both hosts on the earlier release");
         fleet.upgrade(0);
         fleet.run_stage("one host upgraded");
-        assert_eq!(shared_version(&server), old_shared_version);
         fleet.migrate(0);
-        assert_eq!(shared_version(&server), POSTGRES_VERSION.to_string());
-        fleet.run_stage("PostgreSQL migrated");
+        Current.refuses(&worlds[0], &["migrate", "shop"]);
+        assert_eq!(shared_version(&server), old_shared_version);
+        fleet.run_stage("PostgreSQL waits for the other host");
         fleet.upgrade(1);
         fleet.run_stage("both hosts upgraded");
         fleet.migrate(1);
         Current.run(&worlds[1], &["migrate", "shop", "--refuse-old-agents"]);
+        assert_eq!(shared_version(&server), POSTGRES_VERSION.to_string());
         fleet.run_stage("old agents refused");
         drop(producing);
         producer.join().expect("no insert fails")

@@ -140,6 +140,21 @@ fn version_1_works_until_a_repeatable_migrate_with_the_agent_running_or_stopped(
 
 #[test]
 #[ignore = "needs PostgreSQL"]
+fn a_lost_agent_of_version_1_can_be_reassigned_before_the_migration() {
+    let server = fixture_server();
+    server.pass_a_minute();
+    let lost = server.sql("SELECT id FROM onceward.agent");
+    let world = World::with(&source_settings(&server));
+    let _agent = Current.start(&world);
+    send(&server, "new");
+
+    Current.run(&world, &["source", "reassign", "shop", "--from", &lost]);
+    let registered = format!("SELECT seen_at FROM onceward.agent WHERE id = '{lost}'");
+    assert_eq!(server.sql(&registered), "");
+}
+
+#[test]
+#[ignore = "needs PostgreSQL"]
 fn sql_changes_nothing_and_a_superuser_can_apply_the_script() {
     let server = fixture_server();
     let world = World::with(&source_settings(&server));

@@ -57,6 +57,7 @@ impl Server {
         longest: Duration,
     ) -> Result<Reassigned, DbError> {
         let longest_ms = self.timeout.as_millis();
+        let has_jobs = self.has_table("pause_confirmation")?;
         self.run(async |client| {
             client.batch_execute(BEGIN).await?;
             client.batch_execute(&format!("SET LOCAL statement_timeout = {longest_ms}")).await?;
@@ -128,7 +129,9 @@ impl Server {
                     &[(from, Type::TEXT)],
                 )
                 .await?;
-            client.execute_typed(super::jobs::PASS_ON, &[(from, Type::TEXT), (to, Type::TEXT)]).await?;
+            if has_jobs {
+                client.execute_typed(super::jobs::PASS_ON, &[(from, Type::TEXT), (to, Type::TEXT)]).await?;
+            }
             client.batch_execute("COMMIT").await?;
             Ok(Reassigned::Done { doubtful, held: held + claimed, free })
         })
