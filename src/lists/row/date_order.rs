@@ -48,7 +48,7 @@ impl ColumnOrder {
         region: Region,
         now: &ZonedDateTime,
     ) -> Self {
-        let is_year_first = region == Region::KOREA && stated.is_none();
+        let is_year_first = region == Region::KOREA && stated != Some(DateOrder::DayFirst);
         let typed = Vec::from_iter(rows.filter_map(|row| {
             let cell = row.cell_in(column).filter(|cell| cell.time.is_none())?;
             let text = time::without_last_day(mailing::without_text_mark(cell.text), now);

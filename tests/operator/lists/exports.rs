@@ -145,6 +145,14 @@ fn a_stated_order_of_day_and_month_counts_unless_a_date_contradicts_it() {
     expect(&desk, &mixed, &day_first, "2 INVALID_TIME", "05-13 09:00");
     expect(&in_denver(), &csv, &day_first, "", "04-06 16:00");
     let in_seoul = desk_in("Asia/Seoul", "KR");
+    let month_first = format!("{flags}|--date-order=month-first");
+    expect(
+        &in_seoul,
+        &visits(&["28.01.29"]),
+        &month_first,
+        "",
+        "01-29 01:00",
+    );
     expect(
         &in_seoul,
         &visits(&["28/01/28", "29/02/28"]),
