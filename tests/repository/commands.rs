@@ -11,8 +11,14 @@ const INTRODUCTION: &str = "# Commands
 <!-- Generated from the program. To update: UPDATE_DOCS=1 cargo test --test repository commands -->
 
 Every command takes `--config FILE`. The default is `$ONCEWARD_CONFIG`, or else `/etc/onceward/onceward.toml`.
+`MESSAGES` are message IDs or keys, and `-` reads them from standard input, one per line.
 `onceward COMMAND --help` and `man onceward-COMMAND` have the same text.
 An LMS is Korea's long text message. The [glossary](guarantees.md#glossary) explains the other terms.
+";
+/// The argument that all actions on messages share. The introduction explains it once.
+const MESSAGES: &str = "Arguments:
+  [MESSAGES]...  Message ids or keys; - reads them from standard input, one per line
+
 ";
 
 static FILTERS: LazyLock<String> = LazyLock::new(|| {
@@ -90,7 +96,7 @@ fn section(command: &[&str]) -> String {
         .split_inclusive("\n\n")
         .find(|part| part.starts_with("Commands:"))
         .unwrap_or_default();
-    let rest = without_common_options(&rest.replace(subcommands, ""));
+    let rest = without_common_options(&rest.replace(subcommands, "").replace(MESSAGES, ""));
     let (rest, link) = match shared_filters(&rest) {
         Some(lines) => (
             rest.replace(lines, ""),

@@ -106,7 +106,7 @@ fn the_consumer_recipe_sets_a_known_name_with_other_content_aside() {
         let block = page.split("```").find(|block| block.contains(text));
         block.expect(text).split_once('\n').unwrap().1.to_owned()
     };
-    let recipe: &str = &block_with("docs/developers/api.md", "points.db");
+    let recipe: &str = &block_with("examples/payments/README.md", "points.db");
     let changed = recipe.replace("50", "500");
 
     let without_fingerprints = "CREATE TABLE applied (name TEXT PRIMARY KEY); INSERT INTO applied VALUES ('points for PAYMENT:76')";
