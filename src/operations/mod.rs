@@ -42,7 +42,7 @@ pub(crate) use self::destinations::flow::Probe;
 pub use self::destinations::flow::{Pause, Resume};
 pub(crate) use self::health::alerts::TryAlerts;
 pub(crate) use self::health::check::Check;
-use self::health::count::{LastCount, LastDay};
+use self::health::count::{Backlog, Cached, ResultsByKind};
 pub use self::health::ledger::Ledger;
 pub(crate) use self::health::may_send::WhyStopped;
 pub(crate) use self::health::metrics::Metrics;
@@ -84,7 +84,7 @@ use crate::store::db::migrate::INBOX;
 use crate::store::db::pool::{Pool, Reader};
 pub use crate::store::inbox::Filter;
 use crate::store::inbox::rules::seen::Seen;
-use crate::store::inbox::{self, SourceKind, SourceState, Turn};
+use crate::store::inbox::{self, By, SourceKind, SourceState, Turn};
 use crate::store::outbox::shared::ReportExchange;
 use crate::store::outbox::sqlite::own_path;
 use crate::store::outbox::sqlite::writer::Writer;
@@ -119,8 +119,8 @@ pub struct Operator {
     inbox: Arc<Pool>,
     /// Writes messages and opt-outs to `outbox.db`.
     pub(crate) outbox: Arc<Writer>,
-    last_count: LastCount,
-    last_day: LastDay,
+    last_count: Cached<Backlog>,
+    last_day: Cached<ResultsByKind>,
     /// Passes reports that arrive by webhook on to the other agents of a shared outbox.
     report_exchange: ReportExchange,
     /// Shared outboxes that timed out, each with the time until which it is skipped, and its error.
@@ -157,8 +157,8 @@ impl Operator {
             names_version,
             inbox,
             outbox: Arc::new(outbox),
-            last_count: LastCount::default(),
-            last_day: LastDay::default(),
+            last_count: Cached::default(),
+            last_day: Cached::default(),
             report_exchange,
             backoffs: Mutex::default(),
             stops: Arc::default(),
@@ -183,14 +183,19 @@ impl Operator {
             .settings()
             .filter(|settings| !Arc::ptr_eq(settings, &self.settings))?;
 
-        Some(Self {
+        Some(self.with_settings(settings, names_version))
+    }
+
+    /// Another context of the same agent.
+    fn with_settings(&self, settings: Arc<Settings>, names_version: NamesVersion) -> Self {
+        Self {
             reloader: self.reloader.clone(),
             names_version,
             inbox: self.inbox.clone(),
             outbox: self.outbox.clone(),
             stops: self.stops.clone(),
             ..Self::new(settings, self.dispatcher.clone())
-        })
+        }
     }
 
     /// The context for one action that a person has confirmed, having `seen` the inbox so far.
@@ -211,12 +216,7 @@ impl Operator {
     pub(crate) fn since(&self, seen: &Seen) -> Self {
         Self {
             seen_stop: seen.last_stop,
-            reloader: self.reloader.clone(),
-            names_version: self.names_version,
-            inbox: self.inbox.clone(),
-            outbox: self.outbox.clone(),
-            stops: self.stops.clone(),
-            ..Self::new(self.settings.clone(), self.dispatcher.clone())
+            ..self.with_settings(self.settings.clone(), self.names_version)
         }
     }
 
@@ -346,6 +346,11 @@ impl Operator {
                 }
                 WriteError::Refused(error) => Refusal::new(Kind::Io, error.to_string()),
             })
+    }
+
+    /// Writes an entry to the audit log, in a turn of its own.
+    pub(crate) fn audit(&self, by: By, target: String) -> Result<(), Refusal> {
+        self.write(move |turn| turn.audit(&by, &target, None, None))
     }
 }
 

@@ -121,6 +121,11 @@ impl Refusal {
         Self::new(Kind::TryAgain, text)
     }
 
+    pub(crate) fn with_advice(mut self, advice: &str) -> Self {
+        self.text += advice;
+        self
+    }
+
     fn of_database(error: &DbError) -> Self {
         let kind = match error {
             DbError::Missing(_) => Kind::NotFound,

@@ -13,7 +13,7 @@ use crate::config::{DestinationSettings, Settings};
 use crate::model::problem::{Problem, ProblemKind};
 use crate::model::reason;
 use crate::operations::destinations::obstacle::Obstacles;
-use crate::operations::sources::store::{SharedSource, SourceStore, Timeout};
+use crate::operations::sources::store::{OwnOutbox, SharedSource, SourceStore, Timeout};
 use crate::operations::text::words;
 use crate::operations::vendors::Probed;
 use crate::operations::verdicts::{Checked, Grade, Verdicts};
@@ -21,8 +21,7 @@ use crate::operations::{Operator, Refusal, Request};
 use crate::service::agent::source_names;
 use crate::service::last_backup;
 use crate::service::problems::Survey;
-use crate::store::db::migrate::OUTBOX;
-use crate::store::db::{DbError, Use};
+use crate::store::db::Use;
 use crate::store::inbox::{self, SourceKind};
 use crate::store::outbox::sqlite;
 
@@ -84,9 +83,10 @@ impl Request for Check {
 
         let state_dir = &operator.settings.agent.state_dir;
         let outbox = sqlite::own_path(state_dir);
-        verdicts.add_result("outbox.db", time_commit(&outbox, || prove_outbox(&outbox)));
+        let prove_outbox = || OwnOutbox::open_for(Use::Own, operator)?.run(|db| sqlite::prove(db));
+        verdicts.add_result("outbox.db", time_commit(&outbox, prove_outbox));
         let inbox = inbox::path(state_dir);
-        let prove_inbox = || operator.write(|turn| turn.prove()).map_err(|why| why.text);
+        let prove_inbox = || operator.write(|turn| turn.prove());
         verdicts.add_result("inbox.db", time_commit(&inbox, prove_inbox));
 
         let reader = operator.read()?;
@@ -283,7 +283,7 @@ impl Check {
         let is_harmless = check_account::is_retry_harmless(&status)
             && !check_account::may_have_reported_trouble(operator, destination);
         if self.destination.is_some() || is_harmless {
-            check_account::try_now(operator, &status);
+            check_account::try_now(operator, &destination.name);
         }
 
         if let Some((grade, text)) = check_account::balance(destination, vendor.as_ref()) {
@@ -314,22 +314,14 @@ fn check_clock(verdicts: &mut Verdicts, problems: &[Problem]) {
 }
 
 /// Times a synced commit.
-fn time_commit(path: &Path, write: impl FnOnce() -> Result<(), String>) -> Result<String, String> {
+fn time_commit(path: &Path, write: impl FnOnce() -> Result<(), Refusal>) -> Result<String, String> {
     let begun = clock::mono();
-    write()?;
+    write().map_err(|refusal| refusal.text)?;
     let ms = clock::mono().saturating_duration_since(begun).as_secs_f64() * 1_000.0;
     Ok(format!(
         "{}: a synced commit took {ms:.1} ms",
         path.display()
     ))
-}
-
-fn prove_outbox(path: &Path) -> Result<(), String> {
-    let prove = || {
-        let connection = OUTBOX.open(path, Use::Own)?;
-        sqlite::prove(&connection).map_err(|error| DbError::new(path, error))
-    };
-    prove().map_err(|error| error.to_string())
 }
 
 fn free_space(state_dir: &Path) -> Result<String, String> {

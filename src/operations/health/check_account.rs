@@ -43,9 +43,9 @@ pub(super) fn may_have_reported_trouble(
 }
 
 /// Retries a closed destination now.
-pub(super) fn try_now(operator: &Operator, status: &DestinationStatus) {
+pub(super) fn try_now(operator: &Operator, name: &str) {
     if let Some(dispatcher) = &operator.dispatcher {
-        dispatcher.send(Event::TryNow(Some(status.name.clone())));
+        dispatcher.send(Event::TryNow(Some(name.to_owned())));
     }
 }
 

@@ -29,15 +29,10 @@ pub(crate) struct Backlog {
     pub later: Vec<(String, Later)>,
 }
 
-/// The cached count of a large backlog, and its expiry.
-#[derive(Debug, Default)]
-pub(crate) struct LastCount(Mutex<Option<(Instant, Backlog)>>);
+/// A large count, and its expiry.
+pub(crate) type Cached<T> = Mutex<Option<(Instant, T)>>;
 
-/// The cached counts of a busy day, and their expiry.
-#[derive(Debug, Default)]
-pub(crate) struct LastDay(Mutex<Option<(Instant, ResultsByKind)>>);
-
-type ResultsByKind = Vec<(String, Results)>;
+pub(crate) type ResultsByKind = Vec<(String, Results)>;
 
 impl Operator {
     /// Today's messages by kind, counted as `report` does.
@@ -46,11 +41,7 @@ impl Operator {
         reader: &Connection,
         now_ms: i64,
     ) -> rusqlite::Result<ResultsByKind> {
-        let mut last = self
-            .last_day
-            .0
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner);
+        let mut last = self.last_day.lock().unwrap_or_else(PoisonError::into_inner);
         let begun = clock::mono();
         if let Some((until, counts)) = &*last
             && begun < *until
@@ -71,7 +62,6 @@ impl Operator {
     pub(crate) fn backlog(&self, reader: &Connection, now_ms: i64) -> rusqlite::Result<Backlog> {
         let mut last = self
             .last_count
-            .0
             .lock()
             .unwrap_or_else(PoisonError::into_inner);
 

@@ -18,7 +18,6 @@ use crate::adapters::TEST_CREDENTIALS;
 use crate::adapters::contract::Finding;
 use crate::base::clock;
 use crate::config::DestinationSettings;
-use crate::engine::dispatcher::Event;
 use crate::model::content::{self, Template};
 use crate::model::fingerprint;
 use crate::model::lifecycle::Status;
@@ -260,12 +259,8 @@ impl Request for BeginContact {
             Put::Bad { field, why } => return Err(self.invalid(&field, &why)),
         };
 
-        let by = By::new(who, Did::SendOne, None);
-        let target = message_id.clone();
-        operator.write(move |turn| turn.audit(&by, &target, None, None))?;
-        if let Some(dispatcher) = &operator.dispatcher {
-            dispatcher.send(Event::TryNow(Some(destination.name.clone())));
-        }
+        operator.audit(By::new(who, Did::SendOne, None), message_id.clone())?;
+        check_account::try_now(operator, &destination.name);
 
         verdicts.add(Grade::Ok, "message", format!("{message_id} is queued"));
         Ok(Begun {

@@ -119,7 +119,7 @@ fn give_secrets(
     let Some((uid, gid)) = user::owner_of(state_dir) else {
         return Ok(Vec::new());
     };
-    if !user::is_root() || service.is_some_and(|service| !service.has_uid(uid)) {
+    if !user::is_root() || service.is_some_and(|service| service.uid != uid) {
         return Ok(Vec::new());
     }
 

@@ -18,7 +18,7 @@ const DEFAULT_STATE_DIR: &str = "/var/lib/onceward";
 /// The user and group of `onceward.service`, with its drop-ins.
 pub(crate) struct ServiceUser {
     name: String,
-    uid: u32,
+    pub(super) uid: u32,
     /// A name or a number.
     group: String,
 }
@@ -52,10 +52,6 @@ impl ServiceUser {
             uid,
             group: property("Group=").map_or_else(|| gid.to_string(), str::to_owned),
         })
-    }
-
-    pub(super) fn has_uid(&self, uid: u32) -> bool {
-        self.uid == uid
     }
 
     /// Why the service cannot use the state, and the commands that mend it. Call this as the owner

@@ -54,15 +54,10 @@ impl Request for AddOptOuts {
     type Answer = OptOutsChanged;
 
     fn answer(&self, operator: &Operator, who: &str) -> Result<OptOutsChanged, Refusal> {
-        let Self {
-            recipients,
-            covers,
-            note,
-        } = self.clone();
         let request = ImportOptOuts {
-            recipients,
-            covers,
-            note,
+            recipients: self.recipients.clone(),
+            covers: self.covers.clone(),
+            note: self.note.clone(),
             dry_run: false,
         };
         let mut result = request.answer(operator, who)?;

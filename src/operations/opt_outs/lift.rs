@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use super::{Listed, OptOutsChanged, RemoveOptOuts, find, in_outbox, of_jobs, origin, repeats};
+use super::{
+    Listed, OptOutsChanged, RemoveOptOuts, find, in_outbox, list, of_jobs, origin, repeats,
+};
 use crate::base::text::remark::Remark;
-use crate::operations::text::words;
 use crate::operations::{Operator, Refusal, Request};
-use crate::store::inbox::{By, Did};
 use crate::store::outbox::suppress;
 
 /// An opt-out, and what lifting it would mean.
@@ -62,9 +62,7 @@ impl Lifting {
 
     /// Records that somebody looks at the full number.
     pub(crate) fn reveal(&self, operator: &Operator, who: &str) -> Result<(), Refusal> {
-        let by = By::new(who, Did::Export, None);
-        let target = words::count(1, "opt-out", "opt-outs");
-        operator.write(move |turn| turn.audit(&by, &target, None, None))
+        list::audit_reveal(operator, who, 1)
     }
 
     pub(crate) fn apply(&self, operator: &Operator, who: &str) -> Result<OptOutsChanged, Refusal> {

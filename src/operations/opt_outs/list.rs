@@ -54,12 +54,15 @@ impl Request for ListOptOuts {
                 row.recipient = words::masked(&row.recipient);
             }
         } else if operator.dispatcher.is_some() && !page.opt_outs.is_empty() {
-            let by = By::new(who, Did::Export, None);
-            let target = words::count(page.opt_outs.len() as u32, "opt-out", "opt-outs");
-            operator.write(move |turn| turn.audit(&by, &target, None, None))?;
+            audit_reveal(operator, who, page.opt_outs.len() as u32)?;
         }
         Ok(page)
     }
+}
+
+pub(super) fn audit_reveal(operator: &Operator, who: &str, count: u32) -> Result<(), Refusal> {
+    let target = words::count(count, "opt-out", "opt-outs");
+    operator.audit(By::new(who, Did::Export, None), target)
 }
 
 impl ListOptOuts {

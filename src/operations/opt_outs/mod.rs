@@ -30,13 +30,12 @@ pub(crate) use self::of_jobs::way_to_end;
 pub(crate) use self::origin::Origin;
 pub use self::remove::RemoveOptOuts;
 use crate::base::text::remark::Remark;
+use crate::operations::sources::store::OwnOutbox;
 use crate::operations::text::words;
 use crate::operations::{Operator, Refusal};
 pub(crate) use crate::policy::consent::OptOut as Covers;
-use crate::store::db::migrate::OUTBOX;
-use crate::store::db::{DbError, Use};
+use crate::store::db::Use;
 use crate::store::inbox::By;
-use crate::store::outbox::sqlite;
 pub(crate) use crate::store::outbox::suppress::Listed;
 use crate::store::outbox::suppress::search::Matches;
 
@@ -120,7 +119,7 @@ fn record(operator: &Operator, by: By, recipients: &[String], result: &mut OptOu
         [one] => words::masked(one),
         many => format!("{} recipients", many.len()),
     };
-    if let Err(error) = operator.write(move |turn| turn.audit(&by, &target, None, None)) {
+    if let Err(error) = operator.audit(by, target) {
         result.warnings.push(format!(
             "The change is missing from the audit log: {error}."
         ));
@@ -132,7 +131,5 @@ fn in_outbox<T>(
     operator: &Operator,
     work: impl FnOnce(&Connection) -> rusqlite::Result<T>,
 ) -> Result<T, Refusal> {
-    let path = sqlite::own_path(&operator.settings.agent.state_dir);
-    let outbox = OUTBOX.open(&path, Use::Reading)?;
-    work(&outbox).map_err(|error| DbError::new(&path, error).into())
+    OwnOutbox::open_for(Use::Reading, operator)?.run(|outbox| work(outbox))
 }

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use onceward_client::TableName;
 use serde::{Deserialize, Serialize};
 
+use super::forgotten::not_ingested;
 use super::registration::{check_name, check_not_registered, real_path, with_warnings};
 use crate::base::storage;
 use crate::operations::{Kind, Operator, Refusal, Request};
@@ -14,7 +15,6 @@ use crate::store::inbox::sources::followed_path::followed_file;
 use crate::store::inbox::{self, By, Did};
 use crate::store::outbox::follow::{Mirror, files};
 use crate::store::outbox::sqlite::install::{Installed, install_as};
-use crate::store::outbox::sqlite::waiting;
 
 /// Creates the outbox tables in an application's database, and registers it as a source.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -54,9 +54,7 @@ impl Request for AddSource {
         }
         let mirror = files::of(&operator.settings.agent.state_dir, name);
         let former_mirror = db::exists(&mirror.path)?.then_some(mirror);
-        if let Some(mirror) = &former_mirror
-            && waiting::count(&mirror.path, |key| inbox::has_key(&reader, name, key))?.0 > 0
-        {
+        if not_ingested(operator, name)? > 0 {
             return Err(Refusal::try_again(format!(
                 "the mirror of the former source {name} has rows that are not ingested yet. See `onceward status`"
             )));
@@ -137,9 +135,5 @@ fn with_advice(error: DbError) -> Refusal {
         _ => String::new(),
     };
 
-    let refusal = Refusal::from(error);
-    Refusal {
-        text: refusal.text + &advice,
-        ..refusal
-    }
+    Refusal::from(error).with_advice(&advice)
 }

@@ -149,6 +149,7 @@ impl Request for FollowSource {
         let by = By::new(who, Did::AddSource, None);
         let source = name.clone();
         let file = path.clone();
+        let entry = by.clone();
         operator.write(move |turn| {
             turn.follow_source(&source, &files::stored_path(&source), &named)?;
             let link = FollowedPath {
@@ -159,14 +160,10 @@ impl Request for FollowSource {
             if !has_mirror && !is_forgotten {
                 forgotten::note_newcomer(turn, &source)?;
             }
-            turn.audit(&by, &source, None, Some(&file))
+            turn.audit(&entry, &source, None, Some(&file))
         })?;
         if is_adopted {
-            lines.extend(unblock(
-                operator,
-                name,
-                &By::new(who, Did::AddSource, None),
-            )?);
+            lines.extend(unblock(operator, name, &by)?);
         }
 
         lines.push(format!(
@@ -306,9 +303,5 @@ fn with_advice(error: DbError) -> Refusal {
         _ => "",
     };
 
-    let refusal = Refusal::from(error);
-    Refusal {
-        text: refusal.text + advice,
-        ..refusal
-    }
+    Refusal::from(error).with_advice(advice)
 }

@@ -162,7 +162,7 @@ fn await_ingest(operator: &Operator, name: &str, wrong_name: &str) -> Result<(),
     )))
 }
 
-fn not_ingested(operator: &Operator, name: &str) -> Result<u32, Refusal> {
+pub(super) fn not_ingested(operator: &Operator, name: &str) -> Result<u32, Refusal> {
     let mirror = files::of(&operator.settings.agent.state_dir, name);
     if !db::exists(&mirror.path)? {
         return Ok(0);

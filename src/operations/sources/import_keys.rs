@@ -67,8 +67,7 @@ impl Request for ImportKeys {
         }
 
         let by = By::new(who, Did::ImportKeys, Some(from.clone()));
-        let target = source.clone();
-        operator.write(move |turn| turn.audit(&by, &target, None, None))?;
+        operator.audit(by, source.clone())?;
 
         let mut text = format!(
             "Keys from {from}: {added} added to {source}, {} already known.",

@@ -86,8 +86,7 @@ impl Request for Reassign {
         let lists = super::lists::reassign(operator, server.as_mut(), agent)?;
 
         let by = By::new(who, Did::Reassign, Some(from.clone()));
-        let target = self.source.clone();
-        operator.write(move |turn| turn.audit(&by, &target, None, None))?;
+        operator.audit(by, self.source.clone())?;
 
         let free = words::count(free, "message was", "messages were");
         let mut text = format!(

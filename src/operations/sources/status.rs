@@ -50,22 +50,13 @@ pub struct SourceStatus {
 impl SourceStatus {
     /// The state as just observed, which can be newer than the relay's report.
     pub(crate) fn observed(&self) -> SourceState {
-        let Self {
-            name,
-            path,
-            state,
-            reason,
-            reason_code,
-            since_ms,
-            ..
-        } = self.clone();
         SourceState {
-            name,
-            path,
-            state,
-            reason,
-            reason_code,
-            since_ms,
+            name: self.name.clone(),
+            path: self.path.clone(),
+            state: self.state.clone(),
+            reason: self.reason.clone(),
+            reason_code: self.reason_code,
+            since_ms: self.since_ms,
         }
     }
 
@@ -93,12 +84,7 @@ impl SourceStatus {
             .unzip();
 
         let waiting = load.as_ref().map(|load| load.waiting);
-        let Load {
-            oldest_ms,
-            later,
-            next_ms,
-            ..
-        } = load.unwrap_or_default();
+        let load = load.unwrap_or_default();
 
         let is_newly_failed = source.is_ok() && failed.is_some();
         Self {
@@ -114,9 +100,9 @@ impl SourceStatus {
             reason_code: failure_code.or(source.reason_code),
             since_ms: source.since_ms,
             waiting,
-            oldest_ms,
-            later,
-            next_ms,
+            oldest_ms: load.oldest_ms,
+            later: load.later,
+            next_ms: load.next_ms,
             agents: Vec::new(),
         }
     }

@@ -1,7 +1,6 @@
 //! Phrases for the texts of commands.
 
-pub(crate) use crate::base::text::format::span_parts;
-pub(crate) use crate::base::text::format::{count, span, time};
+pub(crate) use crate::base::text::format::{count, span, span_parts, time};
 use crate::model::reason;
 use crate::store::outbox::OWN;
 

@@ -99,14 +99,16 @@ impl Logins {
             is_from_plan: false,
         };
 
+        let may_revoke = |other: &Login| login.has_account_of(other.adapter.as_ref());
+
         let mut of_plans = of_plans();
-        of_plans.retain(|(_, other)| other.is_recent() && !login.may_revoke(other));
+        of_plans.retain(|(_, other)| other.is_recent() && !may_revoke(other));
         if let Some(by) = &self.plan_of {
             of_plans.push((by.clone(), login.clone()));
         }
 
         let mut made = self.made.borrow_mut();
-        made.retain(|other| !login.may_revoke(other));
+        made.retain(|other| !may_revoke(other));
         made.push(login);
     }
 }
@@ -114,10 +116,6 @@ impl Logins {
 impl Login {
     fn is_recent(&self) -> bool {
         clock::mono() < self.at + REUSED_FOR
-    }
-
-    fn may_revoke(&self, other: &Self) -> bool {
-        self.has_account_of(other.adapter.as_ref())
     }
 
     fn has_account_of(&self, adapter: &dyn Queries) -> bool {

@@ -41,17 +41,8 @@ impl Operator {
     }
 
     /// Waits for those of the named messages that are still in an outbox file or a followed table.
-    pub(super) fn await_ingest(
-        &self,
-        names: &[String],
-        source: Option<&str>,
-    ) -> Result<(), Refusal> {
-        self.act_once_ingested(names.to_vec(), source, |_| Ok(()))
-            .map(drop)
-    }
-
-    /// Like [`Self::await_ingest`], but passes each name to `act` as soon as the inbox has it, because
-    /// its message could be sent during the wait for the others. Returns the remaining names.
+    /// Passes each name to `act` as soon as the inbox has it, because its message could be sent during
+    /// the wait for the others. Returns the remaining names.
     pub(super) fn act_once_ingested(
         &self,
         names: Vec<String>,

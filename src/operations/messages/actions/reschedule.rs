@@ -88,7 +88,7 @@ impl Reschedule {
             return Err(Refusal::in_field(Kind::BadData, "not_before_ms", text));
         }
 
-        operator.await_ingest(std::slice::from_ref(&self.message), source)?;
+        operator.act_once_ingested(vec![self.message.clone()], source, |_| Ok(()))?;
 
         let by = By::new(who, Did::Reschedule, self.note.clone());
         let found = operator.find(&*operator.read()?, &self.message, source)?;
@@ -109,8 +109,7 @@ impl Reschedule {
             }
             let decision = self.ask_shared_outbox(operator, &source, &message.dedup_key)?;
             if decision == Decision::Applied {
-                operator
-                    .write(move |turn| turn.audit(&by, message.message_id.as_str(), None, None))?;
+                operator.audit(by, message.message_id.to_string())?;
             }
             return Ok(decision);
         }

@@ -15,13 +15,14 @@ use crate::ingest::validate::FieldError;
 use crate::model::content::{FinalText, typed_break};
 use crate::model::lifecycle::Status;
 use crate::model::message::Message;
+use crate::operations::sources::store::OwnOutbox;
 use crate::operations::text::words;
 use crate::operations::{Operator, Refusal, Request};
-use crate::store::db::migrate::{INBOX, OUTBOX};
-use crate::store::db::{self, DbError, Use};
+use crate::store::db::migrate::INBOX;
+use crate::store::db::{self, Use};
 use crate::store::inbox;
 use crate::store::outbox::OWN;
-use crate::store::outbox::sqlite::{self, put};
+use crate::store::outbox::sqlite::put;
 
 /// Inserts messages in one transaction. An invalid message does not affect the others.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -280,13 +281,11 @@ fn insert(operator: &Operator, messages: Arc<[Message]>) -> Result<Stored, Refus
 }
 
 /// A dry run has a connection of its own, because it rolls its transaction back.
-fn preview(operator: &Operator, messages: &[Message]) -> Result<Stored, DbError> {
-    let path = sqlite::own_path(&operator.settings.agent.state_dir);
-    let failed = |error| DbError::new(&path, error);
-    let mut outbox = OUTBOX.open(&path, Use::Own)?;
-
-    let results = put::preview(&mut outbox, messages).map_err(failed)?;
-    Stored::read(&outbox, messages, results).map_err(failed)
+fn preview(operator: &Operator, messages: &[Message]) -> Result<Stored, Refusal> {
+    OwnOutbox::open_for(Use::Own, operator)?.run(|outbox| {
+        let results = put::preview(outbox, messages)?;
+        Stored::read(outbox, messages, results)
+    })
 }
 
 /// Counts the duplicates for which the outbox has stored no row. The relay counts the others when

@@ -6,14 +6,13 @@ use serde::{Deserialize, Serialize};
 use crate::base::clock;
 use crate::model::problem::ProblemKind;
 use crate::model::unused::{UnusedInput, without_values};
+use crate::operations::sources::store::OwnOutbox;
 use crate::operations::{Kind, Operator, Refusal, Request};
 use crate::service;
-use crate::store::db::migrate::OUTBOX;
-use crate::store::db::{DbError, Use};
+use crate::store::db::Use;
 use crate::store::inbox::By;
 use crate::store::inbox::problems::unused::Handled;
 use crate::store::outbox::OWN;
-use crate::store::outbox::sqlite::own_path;
 use crate::store::outbox::sqlite::unused::{self, Note};
 
 /// Records unused input: in the inbox, or in `outbox.db` while the agent is stopped. Callers ignore
@@ -35,9 +34,7 @@ impl Request for NoteUnused {
             return operator.write(move |turn| turn.note_unused(OWN, &inputs));
         }
 
-        let path = own_path(&operator.settings.agent.state_dir);
-        let mut outbox = OUTBOX.open(&path, Use::Own)?;
-        let write = || {
+        OwnOutbox::open_for(Use::Own, operator)?.run(|outbox| {
             let tx = outbox.transaction_with_behavior(TransactionBehavior::Immediate)?;
             for input in inputs {
                 let note = Note {
@@ -47,8 +44,7 @@ impl Request for NoteUnused {
                 unused::add(&tx, &note)?;
             }
             tx.commit()
-        };
-        Ok(write().map_err(|error| DbError::new(&path, error))?)
+        })
     }
 }
 

@@ -139,7 +139,7 @@ impl Request for ExportNumbers {
             );
             let by = By::new(who, Did::Export, Some(note));
             let target = words::count(page.rows.len() as u32, "message", "messages");
-            operator.write(move |turn| turn.audit(&by, &target, None, None))?;
+            operator.audit(by, target)?;
         }
         Ok(page)
     }

@@ -151,7 +151,7 @@ impl Request for Show {
         let obstacles = Obstacles::now(operator)?;
         let reader = operator.read()?;
 
-        let found = match operator.find(&reader, &self.message, self.source.as_deref()) {
+        let mut found = match operator.find(&reader, &self.message, self.source.as_deref()) {
             Err(mut refusal) if refusal.kind == Kind::NotFound => {
                 if let Some(input) = unused_input(operator, &reader, &self.message)? {
                     refusal.text = refused(&self.message, &input);
@@ -161,30 +161,25 @@ impl Request for Show {
             found => found?,
         };
 
-        let mut story = match found {
-            Found::Taken(mut record) => {
+        let telling = |record| Telling {
+            operator,
+            obstacles: &obstacles,
+            reader: &reader,
+            record,
+        };
+        let mut story = match &mut found {
+            Found::Taken(record) => {
                 if record.rendered.is_none() && !record.status.is_finished() {
                     let mut input = record.message.clone();
                     record.rendered = Some(render::predict(&operator.settings, &mut input));
                 }
-                self.in_inbox(&Telling {
-                    operator,
-                    obstacles: &obstacles,
-                    reader: &reader,
-                    record: &record,
-                })?
+                self.in_inbox(&telling(record))?
             }
             Found::InOutbox(message, source, trouble) => {
-                self.in_outbox(operator, &obstacles, &message, &source, trouble)
+                self.in_outbox(operator, &obstacles, message, source, trouble.take())
             }
             Found::Elsewhere(record, agent) => {
-                let telling = Telling {
-                    operator,
-                    obstacles: &obstacles,
-                    reader: &reader,
-                    record: &record,
-                };
-                self.at_other_agent(&telling, agent)?
+                self.at_other_agent(&telling(record), agent.clone())?
             }
         };
 
@@ -197,8 +192,7 @@ impl Request for Show {
         // Not audited without an agent: the caller can then read the databases directly anyway.
         if self.reveal && operator.dispatcher.is_some() {
             let by = By::new(who, Did::Show, None);
-            let id = story.message.message_id.clone();
-            operator.write(move |turn| turn.audit(&by, &id, None, None))?;
+            operator.audit(by, story.message.message_id.clone())?;
         }
         if let Some(shown) = &story.details.recipient {
             story.message.recipient.clone_from(shown);
@@ -342,7 +336,9 @@ impl Show {
             Vec::new()
         };
 
-        let details = Details::predicted(message.clone(), self.reveal, operator);
+        let mut input = message.clone();
+        let rendered = render::predict(&operator.settings, &mut input);
+        let details = Details::new(&input, Some(&rendered), self.reveal, operator);
         let summary = with_opt_out(operator, Summary::in_outbox(message, source), message);
         Story {
             happened,
@@ -438,11 +434,6 @@ impl Story {
 }
 
 impl Details {
-    fn predicted(mut input: Message, reveal: bool, operator: &Operator) -> Self {
-        let rendered = render::predict(&operator.settings, &mut input);
-        Self::new(&input, Some(&rendered), reveal, operator)
-    }
-
     fn new(
         input: &Message,
         rendered: Option<&Rendered>,

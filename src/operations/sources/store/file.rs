@@ -305,20 +305,25 @@ impl SourceStore for FileSource<'_> {
     }
 }
 
-/// A connection to `outbox.db`, read-only unless the operator can write.
+/// A connection to `outbox.db`, whose errors name that file.
 pub(crate) struct OwnOutbox {
     path: PathBuf,
     connection: Connection,
 }
 
 impl OwnOutbox {
+    /// Read-only unless the operator can write.
     pub(crate) fn open(operator: &Operator) -> Result<Self, Refusal> {
-        let path = sqlite::own_path(&operator.settings.agent.state_dir);
         let purpose = if operator.dispatcher.is_some() {
             Use::Own
         } else {
             Use::Reading
         };
+        Self::open_for(purpose, operator)
+    }
+
+    pub(crate) fn open_for(purpose: Use, operator: &Operator) -> Result<Self, Refusal> {
+        let path = sqlite::own_path(&operator.settings.agent.state_dir);
         Ok(Self {
             connection: OUTBOX.open(&path, purpose)?,
             path,

@@ -31,11 +31,7 @@ pub(crate) struct SharedSource<'a> {
 
 impl<'a> SharedSource<'a> {
     pub(super) fn new(operator: &'a Operator, state: SourceState, timeout: Timeout) -> Self {
-        let settings = operator
-            .settings
-            .sources
-            .iter()
-            .find(|source| source.name == state.name);
+        let settings = operator.shared_named(Some(&state.name)).next();
         Self {
             operator,
             state,
