@@ -29,7 +29,7 @@ use crate::ingest::render;
 use crate::model::lifecycle::Status;
 use crate::model::message::DestinationName;
 use crate::model::reason::{Holds, ReasonCode};
-use crate::operations::{Filter, Operator, Refusal};
+use crate::operations::{Filter, Kind, Operator, Refusal};
 use crate::policy::Policy;
 use crate::store::db::pool::Reader;
 use crate::store::inbox::record::doubt::Cause;
@@ -291,6 +291,18 @@ impl Changes<'_> {
             Ok(outcomes)
         })
     }
+}
+
+/// A request's filter, or `None` if it names its messages. It must do exactly one of the two.
+pub(super) fn filter_instead_of<'a>(
+    names: &[String],
+    all: Option<&'a Filter>,
+) -> Result<Option<&'a Filter>, Refusal> {
+    if all.is_some() != names.is_empty() {
+        let text = "specify either message IDs or keys, or a filter, but not both";
+        return Err(Refusal::new(Kind::Usage, text));
+    }
+    Ok(all)
 }
 
 /// Visits all messages that match a filter, newest first, in chunks of at most [`BATCH`].

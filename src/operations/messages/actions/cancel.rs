@@ -27,9 +27,9 @@ use crate::store::outbox::batches::{Definition, relying_on, uncover};
 
 /// One `cancel` command, and the counts for its summary.
 pub(super) struct Canceller<'a> {
-    operator: &'a Operator,
-    by: By,
-    dry_run: bool,
+    pub(super) operator: &'a Operator,
+    pub(super) by: By,
+    pub(super) dry_run: bool,
     /// The messages are selected without regard to whose they are.
     pub(super) is_impersonal: bool,
     /// A filter or a hold selects the messages, so one that is cancelled meanwhile is no failure.

@@ -8,6 +8,7 @@ use std::collections::HashSet;
 use rusqlite::Connection;
 use serde::{Deserialize, Serialize};
 
+use super::apply::filter_instead_of;
 use super::correction::Caution;
 use super::denial::{objected, unfitting, unreadable};
 use super::earlier_holds;
@@ -120,9 +121,9 @@ impl Change {
     }
 
     fn apply(&self, mut run: Run<'_>, operator: &Operator) -> Result<Changed, Refusal> {
-        match (&self.all, self.messages.as_slice()) {
-            (Some(filter), []) => run.matching(filter)?,
-            (None, [_, ..]) => {
+        match filter_instead_of(&self.messages, self.all.as_ref())? {
+            Some(filter) => run.matching(filter)?,
+            None => {
                 let mut names = self.messages.clone();
                 let source = self.source.as_deref();
                 let mut missing = Vec::new();
@@ -141,12 +142,6 @@ impl Change {
                     .act_once_ingested(missing, source, |arrived| run.named(arrived, source))?;
                 run.named(&missing, source)?;
             }
-            _ => {
-                return Err(Refusal::new(
-                    Kind::Usage,
-                    "specify either message IDs or keys, or a filter, but not both",
-                ));
-            }
         }
         run.free_originals()?;
         Ok(run.finish())
@@ -159,20 +154,16 @@ impl Change {
 
     /// Plans a hold. A message that is HELD for another reason gets the operator's hold too.
     pub(super) fn plan_hold(&self, record: &Record) -> Result<Move, Remark> {
-        let fits = match record.status {
-            Status::Pending => true,
+        match record.status {
+            Status::Pending => {}
             // A fetched message can have got a rule's hold too.
             Status::Held => {
                 let own = record.holds().only(|code| code == ReasonCode::Hold);
-                own.is_empty() || own == Holds::parse(Some(markers::FETCHED))
+                if !own.is_empty() && own != Holds::parse(Some(markers::FETCHED)) {
+                    return Err(earlier_holds::already_held(record, self.note.as_deref()));
+                }
             }
-            _ => false,
-        };
-        if !fits && record.status == Status::Held {
-            return Err(earlier_holds::already_held(record, self.note.as_deref()));
-        }
-        if !fits {
-            return Err(unfitting(self.action, record));
+            _ => return Err(unfitting(self.action, record)),
         }
 
         let own = ReasonCode::Hold.with(self.note.as_deref().unwrap_or(markers::NO_NOTE));

@@ -9,9 +9,17 @@ use crate::model::lifecycle::Status;
 use crate::operations::messages::queries::named::Found;
 use crate::operations::{Kind, Operator, Refusal};
 use crate::store::inbox::Record;
-use crate::store::inbox::record::doubt::CANCELLED_IN_DOUBT;
 use crate::store::inbox::rules::objection::Objection;
 use crate::store::inbox::rules::versions::{cancel_note, names_replacement, replacement_word};
+
+const OUTCOME_UNKNOWN: (&str, &str) = (
+    "OUTCOME_UNKNOWN",
+    "이미 발송되었을 수 있습니다. 업체에 확인하고 답변을 기록해 주세요",
+);
+const ENDED_UNSENT: (&str, &str) = (
+    "ENDED_UNSENT",
+    "발송되지 않고 끝난 메시지입니다. 필요하면 새로 작성해 보내 주세요",
+);
 
 /// Why an action on one message has failed, for the page.
 pub(crate) enum Denial {
@@ -88,7 +96,9 @@ pub(super) fn stopped(is_in_bulk: bool) -> Outcome {
 pub(super) fn unfitting(action: Action, record: &Record) -> Remark {
     let note = cancel_note(record.reason.as_deref());
     let text = match record.status {
-        Status::Cancelled if record.doubt.is_some() => CANCELLED_IN_DOUBT,
+        Status::Cancelled if record.doubt.is_some() => {
+            return objected(Objection::CancelledInDoubt);
+        }
         Status::Sending if action == Action::Cancel => {
             "its request is in flight, so it is too late to cancel. It will not be retried"
         }
@@ -127,16 +137,10 @@ pub(super) fn unfitting(action: Action, record: &Record) -> Remark {
     };
 
     let (code, korean) = match record.status {
-        Status::Cancelled if record.doubt.is_some() => {
-            return objected(Objection::CancelledInDoubt);
-        }
         Status::Pending => ("ALREADY_QUEUED", "이미 발송 대기 중인 메시지입니다"),
         Status::Sending => ("IN_FLIGHT", "이미 발송 중이어서 바꿀 수 없습니다"),
         Status::Sent => ("ALREADY_SENT", "이미 발송된 메시지여서 바꿀 수 없습니다"),
-        Status::Error => (
-            "OUTCOME_UNKNOWN",
-            "이미 발송되었을 수 있습니다. 업체에 확인하고 답변을 기록해 주세요",
-        ),
+        Status::Error => OUTCOME_UNKNOWN,
         Status::Failed => ("ALREADY_REJECTED", "업체가 이미 거절한 메시지입니다"),
         Status::Held => ("ALREADY_HELD", "이미 확인 대기 중인 메시지입니다"),
         Status::Parked => (
@@ -144,10 +148,7 @@ pub(super) fn unfitting(action: Action, record: &Record) -> Remark {
             "이미 발송 보류 중인 메시지입니다. 보낼지 결정해 주세요",
         ),
         Status::Cancelled => ("ALREADY_CANCELLED", "이미 취소된 메시지입니다"),
-        Status::Skipped | Status::Expired => (
-            "ENDED_UNSENT",
-            "발송되지 않고 끝난 메시지입니다. 필요하면 새로 작성해 보내 주세요",
-        ),
+        Status::Skipped | Status::Expired => ENDED_UNSENT,
     };
     remark_of(code, text, korean)
 }
@@ -181,14 +182,8 @@ pub(super) fn objected(objection: Objection) -> Remark {
         Objection::Unproven(Status::Pending | Status::Sending | Status::Held | Status::Parked) => {
             ("UNFINISHED", "아직 발송이 끝나지 않은 메시지입니다")
         }
-        Objection::Unproven(Status::Error) => (
-            "OUTCOME_UNKNOWN",
-            "이미 발송되었을 수 있습니다. 업체에 확인하고 답변을 기록해 주세요",
-        ),
-        Objection::Unproven(Status::Skipped | Status::Expired | Status::Cancelled) => (
-            "ENDED_UNSENT",
-            "발송되지 않고 끝난 메시지입니다. 필요하면 새로 작성해 보내 주세요",
-        ),
+        Objection::Unproven(Status::Error) => OUTCOME_UNKNOWN,
+        Objection::Unproven(Status::Skipped | Status::Expired | Status::Cancelled) => ENDED_UNSENT,
         Objection::FallbackUnreported => (
             "FAILURE_UNPROVEN",
             "대체 문자의 결과가 없어 고객이 받았을 수도 있습니다. 메시지를 다시 열어 안내를 확인한 뒤 보내 주세요",
@@ -210,8 +205,8 @@ pub(super) fn unverified(why: String) -> Remark {
     )
 }
 
-pub(super) fn unreadable(error: rusqlite::Error) -> Remark {
-    unverified(Refusal::from(error).text)
+pub(super) fn unreadable(error: impl Into<Refusal>) -> Remark {
+    unverified(error.into().text)
 }
 
 fn remark_of(code: &str, text: &str, korean: &str) -> Remark {

@@ -87,12 +87,7 @@ impl Operator {
         dry_run: bool,
         changed: &mut Changed,
     ) -> Result<(), Refusal> {
-        let mut unknown = Vec::new();
-        for name in names.iter() {
-            if inbox::named(&*self.read()?, name, source)?.is_empty() {
-                unknown.push(name.clone());
-            }
-        }
+        let unknown = self.take_missing(&mut names.clone(), source)?;
         if unknown.is_empty() {
             return Ok(());
         }

@@ -4,14 +4,14 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::apply::BATCH;
+use super::apply::{BATCH, filter_instead_of};
 use super::outcome::{Changed, Outcome};
 use crate::base::clock;
 use crate::base::text::remark::{Remark, remark};
 use crate::model::lifecycle::Status;
 use crate::model::problem::ProblemKind;
 use crate::operations::text::words;
-use crate::operations::{Filter, Kind, Operator, Refusal, Request};
+use crate::operations::{Filter, Operator, Refusal, Request};
 use crate::store::inbox::problems::unused::Handled;
 use crate::store::inbox::queries::attention;
 use crate::store::inbox::record::event_group;
@@ -48,8 +48,8 @@ impl Request for MarkHandled {
         // An unusable outbox is no reason to refuse the rest.
         let _ = operator.collect_unused();
 
-        let mut ids = match (&self.all, self.messages.as_slice()) {
-            (Some(filter), []) => {
+        let mut ids = match filter_instead_of(&self.messages, self.all.as_ref())? {
+            Some(filter) => {
                 let only_source = Filter {
                     source: self.source.clone(),
                     ..Filter::default()
@@ -64,13 +64,7 @@ impl Request for MarkHandled {
                     .for_failures()
                     .among(region, &*operator.read()?, &ids)?
             }
-            (None, [_, ..]) => self.named(operator, &open, &by, &mut changed)?,
-            _ => {
-                return Err(Refusal::new(
-                    Kind::Usage,
-                    "specify either message IDs or keys, or a filter, but not both",
-                ));
-            }
+            None => self.named(operator, &open, &by, &mut changed)?,
         };
         ids.sort_unstable();
         ids.dedup();

@@ -173,28 +173,20 @@ impl Changed {
                 list(&mut self.skipped_messages, unchanged(why));
             }
             Outcome::LeftSelection => {}
-            Outcome::Refused(remark) => {
-                self.left += 1;
-                let why = remark.text.clone();
-                list(
-                    &mut self.refused,
-                    Unchanged {
-                        remark: Some(remark),
-                        ..unchanged(why)
-                    },
-                );
-            }
-            Outcome::NotFound(Refusal { kind, text, .. }) => {
-                self.left += 1;
-                list(
-                    &mut self.refused,
-                    Unchanged {
-                        unknown: kind == Kind::NotFound,
-                        ..unchanged(text)
-                    },
-                );
-            }
+            Outcome::Refused(remark) => self.leave(Unchanged {
+                remark: Some(remark.clone()),
+                ..unchanged(remark.text)
+            }),
+            Outcome::NotFound(Refusal { kind, text, .. }) => self.leave(Unchanged {
+                unknown: kind == Kind::NotFound,
+                ..unchanged(text)
+            }),
         }
+    }
+
+    fn leave(&mut self, refused: Unchanged) {
+        self.left += 1;
+        list(&mut self.refused, refused);
     }
 
     /// Counts a refusal that the page never meets, and so has no Korean text.

@@ -12,9 +12,9 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 use rusqlite::Connection;
 use serde::{Deserialize, Serialize};
 
-use super::apply::for_each_match;
+use super::apply::{filter_instead_of, for_each_match};
 use super::change::{Action, Change};
-use super::denial::unverified;
+use super::denial::{unreadable, unverified};
 use super::outcome::{Changed, Outcome};
 use super::run::Run;
 use super::vendor_check::VendorCheck;
@@ -67,18 +67,12 @@ impl Request for Replace {
         }
 
         let mut run = Run::replacing(change, operator, who);
-        let ids = match (&change.all, change.messages.as_slice()) {
-            (Some(filter), []) => {
+        let ids = match filter_instead_of(&change.messages, change.all.as_ref())? {
+            Some(filter) => {
                 run.skip_as(Bulk::Replace);
                 self.newest_corrections(operator, filter, &mut run.changed)?
             }
-            (None, [_, ..]) => self.one_for_each_key(operator, &mut run.changed)?,
-            _ => {
-                return Err(Refusal::new(
-                    Kind::Usage,
-                    "specify either message IDs or keys, or a filter, but not both",
-                ));
-            }
+            None => self.one_for_each_key(operator, &mut run.changed)?,
         };
         run.named(&ids, None)?;
         Ok(run.finish())
@@ -86,7 +80,7 @@ impl Request for Replace {
 }
 
 /// A source and a key.
-type Event = (String, String);
+pub(super) type Event = (String, String);
 
 impl Replace {
     pub(crate) fn new(change: Change) -> Self {
@@ -266,7 +260,7 @@ fn needs_a_person(
     }))
 }
 
-fn event_of(inbox: &Connection, record: &Record) -> rusqlite::Result<Event> {
+pub(super) fn event_of(inbox: &Connection, record: &Record) -> rusqlite::Result<Event> {
     let lineage = Lineage::of(inbox, record)?;
     Ok((record.source.clone(), lineage.event_key().to_owned()))
 }
@@ -285,7 +279,7 @@ pub(super) fn check(
     vendors: &VendorCheck<'_>,
 ) -> Result<(), Remark> {
     let read = || -> Result<_, Refusal> { Ok(OtherVersions::of(&*operator.read()?, record)?) };
-    let mut others = read().map_err(|refusal| unverified(refusal.text))?;
+    let mut others = read().map_err(unreadable)?;
     require_all_here(record, &others.key, operator)?;
     if record.holds().has(ReasonCode::OtherSource) {
         return Err(remark!(
@@ -305,7 +299,7 @@ pub(super) fn check(
                     .map_err(unverified)?;
             }
         }
-        others = read().map_err(|refusal| unverified(refusal.text))?;
+        others = read().map_err(unreadable)?;
     }
 
     let _ = kill::point("replace-after-plan");

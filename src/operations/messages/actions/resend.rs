@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use self::offers::{copy_can_go, has_correction, has_opted_out, opted_out, unsent_copy};
 pub(crate) use self::summary::Resent;
 use self::summary::{Needless, Resending};
-use super::apply::BATCH;
+use super::apply::{BATCH, filter_instead_of};
 use super::denial::{Denial, objected, stopped, unverified};
 use super::departures::Departure;
 use super::edit_check::EditCheck;
@@ -26,7 +26,7 @@ use crate::base::text::remark::Remark;
 use crate::model::lifecycle::Status;
 use crate::model::reason::Occasion;
 use crate::operations::upload_lock::SENDING_IN_BULK;
-use crate::operations::{Filter, Kind, Operator, Refusal, Request};
+use crate::operations::{Filter, Operator, Refusal, Request};
 use crate::policy::{Policy, Verdict, lateness};
 use crate::store::db::pool::Reader;
 use crate::store::inbox::actions::resend::CopyTerms;
@@ -91,13 +91,9 @@ impl Request for Resend {
             resent: Resent::default(),
         };
 
-        match (&self.all, self.messages.as_slice()) {
-            (Some(filter), []) => run.matching(filter)?,
-            (None, [_, ..]) => run.named()?,
-            _ => {
-                let text = "specify either message IDs or keys, or a filter, but not both";
-                return Err(Refusal::new(Kind::Usage, text));
-            }
+        match filter_instead_of(&self.messages, self.all.as_ref())? {
+            Some(filter) => run.matching(filter)?,
+            None => run.named()?,
         }
 
         let overtaken = overtaken::count(&*operator.snapshot()?, &run.copied)?;

@@ -32,7 +32,7 @@ use super::outcome::Changed;
 use super::replace;
 use super::stop_batch::{is_batch, is_impersonal, stop_in_outbox};
 use super::stops::{self, Stop};
-use super::too_late::{Marker, TooLate};
+use super::too_late::TooLate;
 use super::vendor_check::VendorCheck;
 use super::versions::{VersionRule, Versions};
 use crate::base::text::remark::Remark;
@@ -224,13 +224,7 @@ impl<'a> Run<'a> {
         if self.change.action != Action::Cancel || clears_backlog || is_batch(filter) {
             return Ok(TooLate::default());
         }
-
-        let marker = Marker {
-            operator: self.operator,
-            by: &self.by,
-            dry_run: self.change.dry_run,
-        };
-        marker.mark(filter, failure)
+        self.canceller.mark_too_late(filter, failure)
     }
 
     /// The passes over the matches that have not ended.

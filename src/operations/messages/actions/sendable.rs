@@ -67,11 +67,6 @@ pub(crate) fn check_expiry(record: &Record, at_once: bool, policy: &Policy) -> R
 
 /// Checks that a message can be sent under the current settings. Returns its new destination if it
 /// has to be rerouted.
-pub(crate) fn can_go(record: &Record, operator: &Operator) -> Result<Option<String>, String> {
-    check_sendable(record, operator).map_err(|remark| remark.text)
-}
-
-/// [`can_go`], with the reason in both languages.
 pub(crate) fn check_sendable(
     record: &Record,
     operator: &Operator,

@@ -6,7 +6,7 @@ use rusqlite::Connection;
 use serde::{Deserialize, Serialize};
 
 use super::apply::Changes;
-use super::denial::{Denial, unreadable, unverified};
+use super::denial::{Denial, unreadable};
 use super::edit_check::EditCheck;
 use super::outcome::Changed;
 use super::sendable::{check_expiry, check_sendable};
@@ -305,7 +305,7 @@ pub(crate) fn may_arrive_until(
 
 fn check_cannot_arrive(record: &Record, operator: &Operator) -> Result<(), Remark> {
     let read = || -> Result<_, Refusal> { Ok(may_arrive_until(&*operator.read()?, record)?) };
-    let Some(until_ms) = read().map_err(|refusal| unverified(refusal.text))? else {
+    let Some(until_ms) = read().map_err(unreadable)? else {
         return Ok(());
     };
 

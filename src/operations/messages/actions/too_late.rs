@@ -4,13 +4,14 @@
 use rusqlite::Connection;
 
 use super::apply::BATCH;
+use super::cancel::Canceller;
 use crate::model::lifecycle::Status;
+use crate::operations::Refusal;
 use crate::operations::text::words;
-use crate::operations::{Operator, Refusal};
 use crate::store::inbox::rules::lost_fallback;
 use crate::store::inbox::rules::resend::{Proof, eligibility};
 use crate::store::inbox::rules::skips::{self, Failure};
-use crate::store::inbox::{self, By, Filter, Record};
+use crate::store::inbox::{self, Filter, Record};
 
 /// The audit log's target. Its entry also makes the next off-site run store the marks.
 const TARGET: &str = "bulk resends";
@@ -24,14 +25,12 @@ pub(super) struct TooLate {
     open: u32,
 }
 
-pub(super) struct Marker<'a> {
-    pub(super) operator: &'a Operator,
-    pub(super) by: &'a By,
-    pub(super) dry_run: bool,
-}
-
-impl Marker<'_> {
-    pub(super) fn mark(&self, filter: &Filter, failure: Failure) -> Result<TooLate, Refusal> {
+impl Canceller<'_> {
+    pub(super) fn mark_too_late(
+        &self,
+        filter: &Filter,
+        failure: Failure,
+    ) -> Result<TooLate, Refusal> {
         // With a list of states, `trouble` would select no undelivered message.
         let states = if filter.trouble {
             Vec::new()

@@ -27,7 +27,7 @@ use rusqlite::Connection;
 
 use self::inconclusive::Inconclusive;
 pub(super) use self::inconclusive::note_unwarned;
-use super::denial::{objected, unverified};
+use super::denial::{objected, unreadable, unverified};
 use crate::adapters::contract::Queries;
 use crate::base::text::remark::{Remark, remark};
 use crate::config::{DestinationSettings, Settings};
@@ -105,12 +105,8 @@ impl<'a> VendorCheck<'a> {
         self.has_no_objection(record)?;
         self.ask_for_corrections(record).map_err(unverified)?;
 
-        let known = self
-            .resemblances(record)
-            .map_err(|refusal| unverified(refusal.text))?;
-        let destinations = self
-            .possible_destinations(record)
-            .map_err(|refusal| unverified(refusal.text))?;
+        let known = self.resemblances(record).map_err(unreadable)?;
+        let destinations = self.possible_destinations(record).map_err(unreadable)?;
         for name in &destinations {
             self.check_at(name, record, known)?;
         }
@@ -261,9 +257,7 @@ impl<'a> VendorCheck<'a> {
         self.look_up_at(name, record).map_err(unverified)?;
         self.has_no_objection(record)?;
 
-        let similar = self
-            .resemblances(record)
-            .map_err(|refusal| unverified(refusal.text))?;
+        let similar = self.resemblances(record).map_err(unreadable)?;
         if similar > known {
             return Err(remark!(
                 "RESEMBLANCE",
@@ -289,10 +283,7 @@ impl<'a> VendorCheck<'a> {
     }
 
     fn has_no_objection(&self, record: &Record) -> Result<(), Remark> {
-        let reader = self
-            .operator
-            .read()
-            .map_err(|refusal| unverified(refusal.text))?;
+        let reader = self.operator.read().map_err(unreadable)?;
         let found = objection(&reader, record.id, Grounds::Person)
             .map_err(|error| unverified(error.to_string()))?;
         match found {

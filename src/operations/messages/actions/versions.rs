@@ -14,6 +14,7 @@ use rusqlite::{Connection, Result};
 use super::correction::Caution;
 use super::lift::{Causes, Lift};
 use super::outcome::{Changed, NAME_ITS_ID};
+use super::replace::{Event, event_of};
 use crate::config::Settings;
 use crate::model::first;
 use crate::model::lifecycle::Status;
@@ -61,7 +62,7 @@ pub(crate) struct Versions {
     /// See `edited_rows.rs`.
     pub(super) edited: RefCell<Vec<String>>,
     /// By source and key: the messages that may go.
-    chosen: RefCell<HashMap<(String, String), HashSet<i64>>>,
+    chosen: RefCell<HashMap<Event, HashSet<i64>>>,
     /// A correction stays on hold that another command could send.
     has_kept_correction: Cell<bool>,
     warnings: RefCell<Vec<String>>,
@@ -101,10 +102,7 @@ impl Versions {
             return Ok(true);
         }
 
-        let event = (
-            record.source.clone(),
-            Lineage::of(inbox, record)?.event_key().to_owned(),
-        );
+        let event = event_of(inbox, record)?;
         let mut chosen = self.chosen.borrow_mut();
         if !chosen.contains_key(&event) {
             let (source, key) = &event;

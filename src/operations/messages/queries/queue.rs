@@ -153,8 +153,6 @@ impl Queue {
             message.probably_undelivered = message.status == Status::Sent
                 && message.delivery.is_none()
                 && lost_fallback::applies_to(&snapshot, &message.message_id)?;
-        }
-        for message in &mut page.messages {
             message.add_sheet_row(&snapshot)?;
         }
         if !tombstone_prefixes.is_empty() {
@@ -309,26 +307,18 @@ pub(crate) fn nothing_selected(filter: &Filter, fitting: &[Status]) -> String {
             narrowed.push(format!("{name} {}", value));
         }
     }
-    if filter.to.is_some() {
-        narrowed.push("this recipient".to_owned());
-    }
-    if filter.since_ms.is_some() {
-        narrowed.push("the given time".to_owned());
-    }
-    if filter.meant_before_ms.is_some() {
-        narrowed.push("the given age".to_owned());
-    }
-    if filter.period().is_some() {
-        narrowed.push("the given dates".to_owned());
-    }
-    if filter.no_lists {
-        narrowed.push("--no-lists".to_owned());
-    }
-    if filter.delivered {
-        narrowed.push("DELIVERED".to_owned());
-    }
-    if filter.undelivered {
-        narrowed.push("UNDELIVERED".to_owned());
+    for (is_given, words) in [
+        (filter.to.is_some(), "this recipient"),
+        (filter.since_ms.is_some(), "the given time"),
+        (filter.meant_before_ms.is_some(), "the given age"),
+        (filter.period().is_some(), "the given dates"),
+        (filter.no_lists, "--no-lists"),
+        (filter.delivered, "DELIVERED"),
+        (filter.undelivered, "UNDELIVERED"),
+    ] {
+        if is_given {
+            narrowed.push(words.to_owned());
+        }
     }
     // An action passes the states that it applies to, and a listing passes none.
     if filter.trouble && fitting.is_empty() {

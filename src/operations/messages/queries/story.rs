@@ -17,7 +17,7 @@ use crate::operations::messages::actions::change::way_to_send;
 use crate::operations::messages::actions::correction::Caution;
 use crate::operations::messages::actions::replace;
 use crate::operations::messages::actions::resend::offers;
-use crate::operations::messages::actions::sendable::can_go;
+use crate::operations::messages::actions::sendable::check_sendable;
 use crate::operations::text::words;
 use crate::operations::{Operator, Refusal};
 use crate::policy::{Policy, Stage, Verdict};
@@ -128,7 +128,7 @@ impl Telling<'_> {
                 format!("It has been on hold since {since}: {why}."),
                 self.waits_for_you(),
             ),
-            Status::Parked => match can_go(record, self.operator) {
+            Status::Parked => match check_sendable(record, self.operator) {
                 Ok(Some(name)) => (
                     format!(
                         "It was parked {at}: {why}. A release sends it by its route, to {name}."
@@ -140,7 +140,7 @@ impl Telling<'_> {
                     self.waits_for_you(),
                 ),
                 Ok(None) => (format!("Not sent: {why}."), self.waits_for_you()),
-                Err(why) => (format!("Not sent: {why}."), self.keeps_others()),
+                Err(why) => (format!("Not sent: {}.", why.text), self.keeps_others()),
             },
             Status::Expired if record.is_copy() => (
                 format!("Not sent: {why}."),
@@ -320,10 +320,6 @@ impl Telling<'_> {
         }
     }
 
-    fn can_go(&self) -> Result<(), String> {
-        can_go(self.record, self.operator).map(drop)
-    }
-
     /// What has happened to a queued message so far.
     fn tried(&self) -> String {
         let record = self.record;
@@ -361,8 +357,8 @@ impl Telling<'_> {
     /// What happens next to a message that waits for an operator's decision.
     fn waits_for_you(&self) -> String {
         let mut text = String::from("It needs attention.");
-        if let Err(why) = self.can_go() {
-            text.push_str(&format!(" {}", words::sentence(&why)));
+        if let Err(why) = check_sendable(self.record, self.operator) {
+            text.push_str(&format!(" {}", words::sentence(&why.text)));
         } else if way_to_send(self.record, self.operator).is_none() {
             text.push_str(" It is too late to send it.");
         }

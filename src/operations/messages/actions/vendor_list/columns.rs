@@ -107,17 +107,12 @@ impl Verdict {
 
     /// Combines the result cells of one row, such as a word and a code.
     pub(super) fn of_row(cells: &[Self]) -> Self {
-        let has_success = cells.contains(&Self::Succeeded);
-        let has_failure = cells.contains(&Self::Failed);
-
-        if has_success && has_failure {
-            Self::Unclear
-        } else if has_success {
-            Self::Succeeded
-        } else if has_failure {
-            Self::Failed
-        } else {
+        if !cells.contains(&Self::Failed) {
             cells.iter().copied().max().unwrap_or(Self::Unclear)
+        } else if cells.contains(&Self::Succeeded) {
+            Self::Unclear
+        } else {
+            Self::Failed
         }
     }
 }
