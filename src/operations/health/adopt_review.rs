@@ -160,20 +160,10 @@ impl Review {
 
     /// A heading and the steps, or nothing.
     fn steps(&self) -> Vec<String> {
+        let at_least = if self.is_cut { "at least " } else { "" };
         let messages = |count: u32| {
             let count = words::count(count, "message that is", "messages that are");
-            if self.is_cut {
-                format!("at least {count}")
-            } else {
-                count
-            }
-        };
-        let many = |count: u32| {
-            if self.is_cut {
-                format!("at least {count}")
-            } else {
-                count.to_string()
-            }
+            format!("{at_least}{count}")
         };
 
         let mut steps = Vec::from_iter(self.unadopted.iter().map(|name| {
@@ -192,8 +182,8 @@ impl Review {
         }
         if self.unverifiable > 0 {
             steps.push(format!(
-                "A lookup cannot rule out a send for {} of the held messages. Download the sending history from the vendor's site, and compare with it, using `onceward settle --from FILE`. Check each match that it proposes against its row, and settle only the right ones.",
-                many(self.unverifiable)
+                "A lookup cannot rule out a send for {at_least}{} of the held messages. Download the sending history from the vendor's site, and compare with it, using `onceward settle --from FILE`. Check each match that it proposes against its row, and settle only the right ones.",
+                self.unverifiable
             ));
         }
 

@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 
 use rusqlite::Connection;
 
+use super::metrics::Series;
 use crate::operations::Operator;
 use crate::store::inbox::queries::usage::Results;
 use crate::store::inbox::queue::counters::OTHER;
@@ -18,9 +19,6 @@ const KINDS_MAX: usize = 20;
 const NAME_BYTES_MAX: usize = 48;
 /// More digits could be an order number or a part of a phone number.
 const DIGITS_MAX: usize = 3;
-
-/// The labels and the value of one time series.
-type Series = (Vec<(&'static str, String)>, f64);
 
 pub(super) fn today(
     operator: &Operator,

@@ -55,7 +55,7 @@ impl Request for Metrics {
 struct Figures(Vec<(MetricType, &'static str, &'static str, Vec<Series>)>);
 
 /// The labels and the value of one time series.
-type Series = (Vec<(&'static str, String)>, f64);
+pub(super) type Series = (Vec<(&'static str, String)>, f64);
 
 /// What the subjects share, so that they describe the same moment.
 struct Facts<'a> {
@@ -384,19 +384,14 @@ impl Figures {
     }
 
     fn add_backups(&mut self, state_dir: &Path) {
-        let backup_age = last_backup::age_ms(state_dir).map(|ms| plain(ms as f64 / 1_000.0));
+        let seconds =
+            |age_ms: Option<i64>| Vec::from_iter(age_ms.map(|ms| plain(ms as f64 / 1_000.0)));
+        let backup_age = seconds(last_backup::age_ms(state_dir));
         let help = "Time since the last backup completed; absent if there has been none.";
-        self.gauge(
-            "last_backup_age_seconds",
-            help,
-            backup_age.into_iter().collect(),
-        );
+        self.gauge("last_backup_age_seconds", help, backup_age);
 
         let offsite = offsite::Record::read(state_dir);
-        let age = |step| {
-            let age_ms = offsite.as_ref().and_then(|record| record.age_ms(step));
-            Vec::from_iter(age_ms.map(|ms| plain(ms as f64 / 1_000.0)))
-        };
+        let age = |step| seconds(offsite.as_ref().and_then(|record| record.age_ms(step)));
         let help = "Time since the off-site backup was last uploaded or found up to date; absent if there is none.";
         self.gauge("offsite_copy_age_seconds", help, age(offsite::Step::Copy));
         let help = "Time since the off-site backup was last verified; absent if it never was.";

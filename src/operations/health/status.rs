@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::count::Backlog;
 use super::jobs;
-use super::status_summary::{brief, summarize};
+use super::status_summary::{backlog, brief, summarize};
 use crate::base::clock::{self, DAY_MS};
 use crate::model::problem::{Problem, ProblemKind};
 use crate::model::unused::UnusedInput;
@@ -197,19 +197,12 @@ impl Request for GetStatus {
         }
 
         for source in &sources {
-            let SourceStatus {
-                waiting,
-                oldest_ms,
-                later,
-                next_ms,
-                ..
-            } = *source;
-            all_later.add(&Later::scheduled(later, next_ms));
+            all_later.add(&Later::scheduled(source.later, source.next_ms));
             total.add(&Load {
-                waiting: waiting.unwrap_or(0),
-                oldest_ms,
-                later,
-                next_ms,
+                waiting: source.waiting.unwrap_or(0),
+                oldest_ms: source.oldest_ms,
+                later: source.later,
+                next_ms: source.next_ms,
                 ..Load::default()
             });
         }
@@ -284,9 +277,9 @@ impl Request for GetStatus {
                 .filter_map(|problem| problem.count)
                 .sum(),
         };
-        (overview.text, overview.remarks) =
-            summarize(&overview, &stops, &obstacles, troubled, now_ms);
-        overview.brief = brief(&overview, &obstacles, troubled, now_ms);
+        let counts = backlog(&overview, &obstacles, troubled, now_ms);
+        overview.brief = brief(&overview, &counts);
+        (overview.text, overview.remarks) = summarize(&overview, &stops, counts);
 
         if self.destination.is_none() {
             overview.steps = unfinished_steps(operator, &reader)?;

@@ -8,13 +8,11 @@ use crate::operations::text::words;
 use crate::store::inbox::queries::later::Later;
 
 /// Returns the first line and the remarks. `stops` are the reasons why all sending is stopped, and
-/// `troubled` is the number of messages that need attention.
+/// `counts` is the result of [`backlog`].
 pub(super) fn summarize(
     overview: &Overview,
     stops: &[String],
-    obstacles: &Obstacles<'_>,
-    troubled: u32,
-    now_ms: i64,
+    counts: String,
 ) -> (String, Vec<String>) {
     let blocked: Vec<&String> = overview
         .destinations
@@ -35,7 +33,6 @@ pub(super) fn summarize(
         }
     };
 
-    let counts = backlog(overview, obstacles, troubled, now_ms);
     if overview.sends {
         text += &format!(" {counts}");
     } else {
@@ -48,18 +45,13 @@ pub(super) fn summarize(
 }
 
 /// The first line of `status`, above the table of problems.
-pub(super) fn brief(
-    overview: &Overview,
-    obstacles: &Obstacles<'_>,
-    troubled: u32,
-    now_ms: i64,
-) -> String {
+pub(super) fn brief(overview: &Overview, counts: &str) -> String {
     let state = if overview.sends {
         sending_state(overview)
     } else {
         "Not sending.".to_owned()
     };
-    format!("{state} {}", backlog(overview, obstacles, troubled, now_ms))
+    format!("{state} {counts}")
 }
 
 /// The first sentence for an agent that can send.
@@ -82,8 +74,13 @@ fn sending_state(overview: &Overview) -> String {
     }
 }
 
-/// How many messages are queued, are scheduled, and need attention.
-fn backlog(overview: &Overview, obstacles: &Obstacles<'_>, troubled: u32, now_ms: i64) -> String {
+/// How many messages are queued, are scheduled, and need attention (`troubled`).
+pub(super) fn backlog(
+    overview: &Overview,
+    obstacles: &Obstacles<'_>,
+    troubled: u32,
+    now_ms: i64,
+) -> String {
     let Overview { total, sources, .. } = overview;
     let plus = if overview.more { "+" } else { "" };
     let age = total
