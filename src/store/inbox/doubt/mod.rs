@@ -70,7 +70,7 @@ impl Turn<'_> {
     pub(crate) fn doubt(&self, id: i64) -> rusqlite::Result<Option<Cause>> {
         let mut select = self.prepare_cached("SELECT cause FROM doubt WHERE message = ?1")?;
         select
-            .query_map([id], |row| Ok(Cause::parse(row.get_ref(0)?.as_str()?)))?
+            .query_map([id], |row| Ok(Cause::of(row.get_ref(0)?.as_str()?)))?
             .next()
             .transpose()
     }

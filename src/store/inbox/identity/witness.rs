@@ -19,40 +19,30 @@ pub(in crate::store::inbox) const MISSING: &str =
 /// The width of the turn number, with which the file begins.
 const TURN_WIDTH: usize = 20;
 
-/// Why a witness confirms no inbox until `adopt`.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Revocation {
-    /// An off-site snapshot is ahead, or another agent has continued the branch.
-    Behind,
-    Namesake,
-    FailedRestore,
-    NewInbox,
+crate::base::named::named_enum! {
+    /// Why a witness confirms no inbox until `adopt`.
+    Revocation {
+        /// An off-site snapshot is ahead, or another agent has continued the branch.
+        Behind = "an off-site snapshot was ahead of inbox.db when this machine booted",
+        Namesake = "the off-site repository has another server's data under this server's name",
+        FailedRestore = "`restore` has failed, and these databases are new",
+        NewInbox = "`init` has created a new inbox.db in place of one that was used",
+    }
 }
 
 impl Revocation {
     /// The reason for the suspension, which is also the whole text of the witness. It has no turn, so
     /// it counts as a missing witness, in earlier releases too.
     pub(crate) fn reason(self) -> &'static str {
-        match self {
-            Self::Behind => "an off-site snapshot was ahead of inbox.db when this machine booted",
-            Self::Namesake => {
-                "the off-site repository has another server's data under this server's name"
-            }
-            Self::FailedRestore => "`restore` has failed, and these databases are new",
-            Self::NewInbox => "`init` has created a new inbox.db in place of one that was used",
-        }
+        self.as_str()
     }
 
     /// A running agent may have written one more turn number over the start of the text.
-    fn parse(text: &str) -> Option<Self> {
-        [
-            Self::Behind,
-            Self::Namesake,
-            Self::FailedRestore,
-            Self::NewInbox,
-        ]
-        .into_iter()
-        .find(|one| text.get(TURN_WIDTH..) == one.reason().get(TURN_WIDTH..))
+    fn of(text: &str) -> Option<Self> {
+        Self::ALL
+            .iter()
+            .copied()
+            .find(|one| text.get(TURN_WIDTH..) == one.reason().get(TURN_WIDTH..))
     }
 }
 
@@ -147,7 +137,7 @@ impl Witness {
     }
 
     pub(in crate::store::inbox) fn revoked(&self) -> Option<Revocation> {
-        Revocation::parse(&self.text().ok()?)
+        Revocation::of(&self.text().ok()?)
     }
 
     /// Makes the witness confirm a new inbox, unless an earlier one has committed here. The new one

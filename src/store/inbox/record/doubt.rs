@@ -8,35 +8,24 @@ use crate::store::inbox::{Fact, Record};
 pub(crate) const CANCELLED_IN_DOUBT: &str =
     "it is cancelled, but may have been sent before. Check the vendor's history";
 
-/// Why a message is in doubt: the column `doubt.cause`.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Cause {
-    /// A request had an unknown outcome, and is retried because the vendor supports idempotency
-    /// keys. See [`retries`].
-    Retry,
-    /// The message may have been sent in the history that the latest restore or copy of the inbox
-    /// lost. This doubt ends if the outbox row has a result, or if the restore completes a planned
-    /// move.
-    Restore,
-    /// The message may have been sent before an earlier restore, or by another agent.
-    Unrecorded,
+crate::base::named::named_enum! {
+    /// Why a message is in doubt: the column `doubt.cause`.
+    Cause {
+        /// A request had an unknown outcome, and is retried because the vendor supports idempotency
+        /// keys. See [`retries`].
+        Retry = "RETRY",
+        /// The message may have been sent in the history that the latest restore or copy of the inbox
+        /// lost. This doubt ends if the outbox row has a result, or if the restore completes a planned
+        /// move.
+        Restore = "RESTORE",
+        /// The message may have been sent before an earlier restore, or by another agent.
+        Unrecorded = "UNRECORDED",
+    }
 }
 
 impl Cause {
-    pub(in crate::store::inbox) fn as_str(self) -> &'static str {
-        match self {
-            Self::Retry => "RETRY",
-            Self::Restore => "RESTORE",
-            Self::Unrecorded => "UNRECORDED",
-        }
-    }
-
-    pub(in crate::store::inbox) fn parse(stored: &str) -> Self {
-        match stored {
-            "RETRY" => Self::Retry,
-            "RESTORE" => Self::Restore,
-            _ => Self::Unrecorded,
-        }
+    pub(in crate::store::inbox) fn of(stored: &str) -> Self {
+        Self::parse(stored).unwrap_or(Self::Unrecorded)
     }
 }
 

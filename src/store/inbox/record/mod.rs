@@ -162,7 +162,7 @@ fn record(inbox: &Connection, row: &Row<'_>) -> rusqlite::Result<Record> {
     from_row!(row => Record {
         relation: relation, age_from_ms: age_from_ms,
         message: message, phone, id, source, status, behind, due_ms, taken_at_ms, updated_at_ms, attempts, reason, vendor_code,
-        vendor_ref, delivery, wiped, asked_at_ms, rendered: rendered::read(row)?, doubt: row.lossy::<Option<String>>("doubt")?.as_deref().map(Cause::parse)
+        vendor_ref, delivery, wiped, asked_at_ms, rendered: rendered::read(row)?, doubt: row.lossy::<Option<String>>("doubt")?.as_deref().map(Cause::of)
     })
 }
 

@@ -89,7 +89,7 @@ impl LostHistory {
 
     /// The period in which a message may have been sent without a record.
     fn period_of(&self, message: &Recorded) -> Option<MissingPeriod> {
-        let cause = message.doubt.as_deref().map(Cause::parse);
+        let cause = message.doubt.as_deref().map(Cause::of);
         let is_in_doubt = cause.is_some_and(|cause| cause != Cause::Retry);
         if !is_in_doubt && !message.is_overruled && message.last_request_ms.is_some() {
             return None;

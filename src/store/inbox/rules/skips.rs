@@ -17,8 +17,6 @@
 //! A skipped message is unchanged, so it still needs attention, and its id still sends it. The rule
 //! is asked only about messages that the action could change, so a skip never hides an error.
 
-use std::fmt;
-
 use rusqlite::{Connection, Result};
 
 use super::causes::is_account_blamed;
@@ -47,21 +45,36 @@ pub(crate) enum Bulk {
 }
 
 /// Why a bulk action leaves a message unchanged.
+#[derive(Debug, thiserror::Error)]
 pub(crate) enum Skip {
+    #[error("a newer version is waiting. See `onceward show {}`", shell::quoted(.0.as_str()))]
     NewerVersion(MessageId),
+    #[error("a correction with its key had another number")]
     NumberCorrected,
+    #[error("its original was cancelled with its job's first run")]
     FirstRunCancelled,
+    #[error("its application has taken this version back")]
     TakenBack,
+    #[error("it has matched a bulk cancellation")]
     MatchedCancellation,
+    #[error("its list is on hold")]
     ListOnHold,
+    #[error("the vendor says that its number is invalid")]
     InvalidNumber,
     /// The destination with this name has `bulk_resend = false`.
+    #[error("the destination {0} has `bulk_resend = false`")]
     NoBulkResend(String),
     /// Otherwise repeating `resend` would copy the copies that have failed again.
+    #[error("it is a resent copy that has failed too")]
     Copy,
     /// It would have expired for this reason.
+    #[error("it is out of date, and would have expired by now: {}", reason::detail(.0))]
     OutOfDate(String),
     /// See [`SameTexts::find`]. A resend asks that last, because it depends on the resend's other copies.
+    #[error(
+        "another message with the same number and text has gone, may have, or is queued or on hold: see `onceward show {}`. If that one is enough, close this one with `onceward handled`",
+        shell::quoted(.0.as_str())
+    )]
     SameText(MessageId),
 }
 
@@ -203,39 +216,4 @@ fn expiry(inbox: &Connection, record: &Record, settings: &Settings) -> Result<Op
 fn is_of_first_run(inbox: &Connection, record: &Record) -> Result<bool> {
     let id = record.message.message_id.as_str();
     Ok(Fact::HeldByJob.is_true_of(inbox, id)? && !Fact::Released.is_true_of(inbox, id)?)
-}
-
-impl fmt::Display for Skip {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::NewerVersion(id) => {
-                let id = shell::quoted(id.as_str());
-                return write!(f, "a newer version is waiting. See `onceward show {id}`");
-            }
-            Self::SameText(id) => {
-                let id = shell::quoted(id.as_str());
-                return write!(
-                    f,
-                    "another message with the same number and text has gone, may have, or is queued or on hold: see `onceward show {id}`. If that one is enough, close this one with `onceward handled`"
-                );
-            }
-            Self::NoBulkResend(name) => {
-                return write!(f, "the destination {name} has `bulk_resend = false`");
-            }
-            Self::OutOfDate(why) => {
-                return write!(
-                    f,
-                    "it is out of date, and would have expired by now: {}",
-                    reason::detail(why)
-                );
-            }
-            Self::NumberCorrected => "a correction with its key had another number",
-            Self::FirstRunCancelled => "its original was cancelled with its job's first run",
-            Self::TakenBack => "its application has taken this version back",
-            Self::MatchedCancellation => "it has matched a bulk cancellation",
-            Self::ListOnHold => "its list is on hold",
-            Self::InvalidNumber => "the vendor says that its number is invalid",
-            Self::Copy => "it is a resent copy that has failed too",
-        })
-    }
 }
