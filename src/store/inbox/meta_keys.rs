@@ -65,6 +65,8 @@ keys! {
     NeedsAdopt = "held" => Backup,
     CopiedAt = "copied at" => Backup,
     RestoreToken = "restore" => Backup,
+    /// Kept from a restore until `adopt`. Its value is the last row id in the backup's `outbox.db`.
+    /// Outbox rows up to that id still have the message ids that they had before the restore.
     BackupRows = "backup rows" => Backup,
     Witnessed = "witnessed" => Merged,
     MissingPeriod = "missing period" => Merged,
@@ -72,7 +74,9 @@ keys! {
     Unadopted = "unadopted " => Union,
     ForgottenSource = "surviving mirror " => Union,
     NeverServed = "never served " => Dropped,
+    /// Kept until `adopt`. It is present if a vendor account or a route differs from the backup's.
     SettingsChanged = "settings changed" => Backup,
+    /// The routes that were configured when the agent last started.
     Routes = "routes" => Backup,
     CurrentId = "id " => Union,
     CopySearch = "copy search" => Backup,
@@ -114,12 +118,15 @@ keys! {
     /// The periods before that time in which it was a real vendor, as JSON.
     RealPeriods = "real periods of " => Backup,
     Failovers = "failovers" => Backup,
+    /// The time and the id of the last message that was examined for an overdue report.
     ResultsExamined = "results examined" => Backup,
     LimitsClock = "limits clock" => Merged,
     LimitsKey = "limits key" => Merged,
 
     // Opt-outs.
     Region = "region " => Union,
+    /// The highest `opt_out.entry` ever deleted. If that number were reused, `opt_outs/published.rs`
+    /// would miss the new row.
     LastDeletedOptOut = "last deleted opt-out entry" => Backup,
     OptOutsPublished = "opt-outs published to " => Backup,
     WipedRecipientsKey = "wiped recipients key" => Union,
@@ -129,6 +136,7 @@ keys! {
     ForgottenUpTo = "forgotten " => Backup,
     SweptUpTo = "swept " => Backup,
     ForgottenBefore = "outbox rows kept from" => Backup,
+    /// The finish time of the newest message that retention has deleted.
     DeletedUntil = "deleted until" => Highest,
     /// Like `DeletedUntil`, but no message with a time in the future moves it ahead of retention.
     KeysDeletedUntil = "keys deleted until" => Backup,
@@ -145,7 +153,10 @@ keys! {
     Outage = "outage" => Backup,
     LastOutage = "last outage" => Backup,
     EventWebhook = "event webhook" => Backup,
+    /// The number of messages ever ingested, unless the highest row id is larger. So it needs no write
+    /// until an id is reused.
     Enqueued = "counter enqueued" => Newer,
+    /// The destinations that have their own Prometheus series, separated by spaces. The list only grows.
     CounterLabels = "counter labels" => Newer,
 }
 

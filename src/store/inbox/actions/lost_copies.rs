@@ -9,13 +9,12 @@ use serde::{Deserialize, Serialize};
 use crate::model::lifecycle::Status;
 use crate::model::reason::{Occasion, ReasonCode};
 use crate::store::inbox::actions::resend::CopyTerms;
+use crate::store::inbox::meta_keys::set_meta_json;
 use crate::store::inbox::record::event_group::Lineage;
 use crate::store::inbox::record::relation::copy_id;
 use crate::store::inbox::rules::holds::{Subject, due};
 use crate::store::inbox::rules::resend::NewCopy;
-use crate::store::inbox::{
-    By, Did, Meta, Turn, is_retained, meta, named, records, remove_meta, set_meta,
-};
+use crate::store::inbox::{By, Did, Meta, Turn, is_retained, meta, named, records, remove_meta};
 
 const PAGE: usize = 64;
 
@@ -32,10 +31,10 @@ impl Turn<'_> {
     /// the inbox does not have.
     pub(in crate::store::inbox) fn start_copy_search(&self) -> rusqlite::Result<()> {
         match self.copy_search()? {
-            Some(search) => self.store_copy_search(&Search {
-                repeats: true,
-                ..search
-            }),
+            Some(mut search) => {
+                search.repeats = true;
+                set_meta_json(self, Meta::CopySearch, &search)
+            }
             None => self.search_page(Search::default()),
         }
     }
@@ -52,11 +51,6 @@ impl Turn<'_> {
             .map(|json| serde_json::from_str(&json).unwrap_or_default()))
     }
 
-    fn store_copy_search(&self, search: &Search) -> rusqlite::Result<()> {
-        let json = serde_json::json!(search).to_string();
-        set_meta(self, Meta::CopySearch, &json)
-    }
-
     fn search_page(&self, mut search: Search) -> rusqlite::Result<()> {
         for _ in 0..PAGE {
             match self.next_in_doubt(search.after)? {
@@ -68,7 +62,7 @@ impl Turn<'_> {
                 None => return remove_meta(self, Meta::CopySearch).map(drop),
             }
         }
-        self.store_copy_search(&search)
+        set_meta_json(self, Meta::CopySearch, &search)
     }
 
     /// Rebuilds each generation of a message's copies, up to the last that a report names.

@@ -5,7 +5,7 @@ use crate::config::Settings;
 use crate::policy::route;
 use crate::store::db::Lossy;
 use crate::store::inbox::rules::holds::mocks;
-use crate::store::inbox::rules::names::{Configured, KEY, Names, stored};
+use crate::store::inbox::rules::names::{Configured, Names, stored};
 use crate::store::inbox::{Meta, Turn, meta, set_meta};
 
 /// The name by which `RUST_LOG` knows this module.
@@ -149,10 +149,10 @@ impl Turn<'_> {
 
     fn store_names(&self, names: &Names) -> rusqlite::Result<()> {
         let json = serde_json::json!(names).to_string();
-        if meta(self, KEY)?.as_ref() == Some(&json) {
+        if meta(self, Meta::DestinationNames)?.as_ref() == Some(&json) {
             return Ok(());
         }
-        set_meta(self, KEY, &json)
+        set_meta(self, Meta::DestinationNames, &json)
     }
 
     fn relabel(&self, from: &str, to: &str) -> rusqlite::Result<()> {

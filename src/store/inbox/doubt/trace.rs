@@ -15,19 +15,6 @@ use crate::store::inbox::{
     By, Did, Meta, Turn, is_retained, meta, needs_adopt, remove_meta, set_meta,
 };
 
-/// A key in `meta`, kept from a restore until `adopt`. Its value is the last row id in the backup's
-/// `outbox.db`. Outbox rows up to that id still have the message ids that they had before the
-/// restore.
-const BACKUP_ROWS: Meta = Meta::BackupRows;
-
-/// A key in `meta`, kept until `adopt`. It is present if a vendor account or a route differs from
-/// the backup's.
-const SETTINGS_CHANGED: Meta = Meta::SettingsChanged;
-
-/// A key in `meta`: the routes that were configured when the agent last started. A restore keeps
-/// the backup's value.
-const ROUTES: Meta = Meta::Routes;
-
 /// Whether a lookup's "not found" is reliable. False if the message may have been sent anyway.
 pub(crate) fn is_traceable(inbox: &Connection, id: i64) -> rusqlite::Result<bool> {
     let is_untraceable = inbox
@@ -37,11 +24,11 @@ pub(crate) fn is_traceable(inbox: &Connection, id: i64) -> rusqlite::Result<bool
 }
 
 pub(crate) fn note_backup_rows(inbox: &Connection, last_row: i64) -> rusqlite::Result<()> {
-    set_meta(inbox, BACKUP_ROWS, &last_row.to_string())
+    set_meta(inbox, Meta::BackupRows, &last_row.to_string())
 }
 
 pub(crate) fn backup_rows(inbox: &Connection) -> rusqlite::Result<i64> {
-    Ok(meta_number(inbox, BACKUP_ROWS)?.unwrap_or(0))
+    Ok(meta_number(inbox, Meta::BackupRows)?.unwrap_or(0))
 }
 
 /// Whether the same event can have had another id in a history that is lost.
@@ -66,7 +53,7 @@ impl Turn<'_> {
         )?;
 
         if needs_adopt(self)?.is_some() {
-            set_meta(self, SETTINGS_CHANGED, "")?;
+            set_meta(self, Meta::SettingsChanged, "")?;
         }
         Ok(())
     }
@@ -88,27 +75,27 @@ impl Turn<'_> {
         };
         let routes = serde_json::Value::from_iter(settings.routes.iter().map(describe)).to_string();
 
-        match meta(self, ROUTES)? {
+        match meta(self, Meta::Routes)? {
             Some(known) if known == routes => return Ok(()),
             Some(_) => self.lose_all_traces()?,
             None => {}
         }
-        set_meta(self, ROUTES, &routes)
+        set_meta(self, Meta::Routes, &routes)
     }
 
     /// The last step of `adopt`, after the suspension is lifted: marks messages in doubt as
     /// untraceable if the settings have changed or their ids may have, and deletes this module's
     /// temporary keys from `meta`.
     pub(crate) fn finish_tracing(&self) -> rusqlite::Result<()> {
-        if meta(self, SETTINGS_CHANGED)?.is_some() {
+        if meta(self, Meta::SettingsChanged)?.is_some() {
             self.lose_all_traces()?;
         }
         if MissingPeriod::read(self)?.is_some() {
             self.lose_traces_of_reminders()?;
         }
 
-        remove_meta(self, BACKUP_ROWS)
-            .and(remove_meta(self, SETTINGS_CHANGED))
+        remove_meta(self, Meta::BackupRows)
+            .and(remove_meta(self, Meta::SettingsChanged))
             .map(drop)
     }
 

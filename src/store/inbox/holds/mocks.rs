@@ -6,6 +6,7 @@ use rusqlite::Result;
 
 use crate::config::Settings;
 use crate::net::sandbox_mark;
+use crate::store::inbox::meta_keys::set_meta_json;
 use crate::store::inbox::rules::holds::mocks::{
     Candidate, Candidates, candidates, real_periods, reason, until_ms,
 };
@@ -43,11 +44,7 @@ impl Turn<'_> {
             // A destination can go back to the mock for a while.
             let mut real = real_periods(self, name)?;
             real.push(until_ms(self, name)?.unwrap_or(0)..former.since_ms);
-            set_meta(
-                self,
-                Meta::RealPeriods.of(name),
-                &serde_json::json!(real).to_string(),
-            )?;
+            set_meta_json(self, Meta::RealPeriods.of(name), &real)?;
             set_meta(self, Meta::MockUntil.of(name), &self.now_ms.to_string())?;
         }
         Ok(now)

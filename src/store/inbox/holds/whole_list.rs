@@ -3,6 +3,7 @@
 use rusqlite::Result;
 
 use crate::model::reason::{Holds, markers};
+use crate::store::inbox::meta_keys::set_meta_json;
 use crate::store::inbox::rules::holds::whole_list::{INHERITED, ListHold};
 use crate::store::inbox::{By, Fact, Meta, Record, Turn, set_meta};
 
@@ -33,8 +34,7 @@ impl Turn<'_> {
             note: by.note.as_deref().unwrap_or(markers::NO_NOTE).to_owned(),
             since_ms: self.now_ms,
         };
-        let json = serde_json::json!(hold).to_string();
-        set_meta(self, Meta::ListHold.of(list), &json)?;
+        set_meta_json(self, Meta::ListHold.of(list), &hold)?;
         self.audit(by, list, None, None)
     }
 
@@ -45,11 +45,7 @@ impl Turn<'_> {
             return Ok(());
         };
         hold.since_ms = self.now_ms.max(hold.since_ms + 1);
-        set_meta(
-            self,
-            Meta::ListHold.of(list),
-            &serde_json::json!(hold).to_string(),
-        )
+        set_meta_json(self, Meta::ListHold.of(list), &hold)
     }
 
     /// The key stays, so that a restore can tell an ended hold from an unknown one.

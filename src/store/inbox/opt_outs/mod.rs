@@ -26,10 +26,6 @@ use crate::policy::consent::{self, OptOut};
 use crate::store::db::{Lossy, from_row};
 use crate::store::inbox::{Did, Meta};
 
-/// Key in `meta`: the highest `opt_out.entry` ever deleted. If that number were reused,
-/// `published.rs` would miss the new row.
-const LAST_DELETED_ENTRY: Meta = Meta::LastDeletedOptOut;
-
 /// One change of the index.
 pub(crate) enum Change {
     Add(Entry),
@@ -113,7 +109,7 @@ impl Turn<'_> {
                 row.at_ms,
                 serde_json::json!(keys).to_string(),
                 shape,
-                LAST_DELETED_ENTRY
+                Meta::LastDeletedOptOut
             ]))?;
         if inserted > 0 {
             return self.add_opt_out_keys(self.last_insert_rowid(), keys);
@@ -152,7 +148,7 @@ impl Turn<'_> {
         self.prepare_cached(
             "INSERT INTO meta (key, value) VALUES (?1, ?2) ON CONFLICT (key) DO UPDATE SET value = max(CAST(value AS INTEGER), ?2)",
         )?
-        .execute(params![LAST_DELETED_ENTRY, entry])?;
+        .execute(params![Meta::LastDeletedOptOut, entry])?;
 
         let mut delete =
             self.prepare_cached("DELETE FROM opt_out_key WHERE key = ?1 AND entry = ?2")?;

@@ -449,19 +449,14 @@ impl Turn<'_> {
         }
         Ok(())
     }
-}
 
-/// Key in `meta`: the finish time of the newest message that retention has deleted.
-pub(in crate::store::inbox) const DELETED_UNTIL: Meta = Meta::DeletedUntil;
-
-impl Turn<'_> {
-    /// Advances [`DELETED_UNTIL`] to a message that retention is about to delete.
+    /// Advances [`Meta::DeletedUntil`] to a message that retention is about to delete.
     pub(in crate::store::inbox) fn note_deletion(&self, id: i64) -> rusqlite::Result<()> {
         self.prepare_cached(
             "INSERT INTO meta (key, value) SELECT ?1, updated_at_ms FROM inbox WHERE id = ?2 AND fingerprint IS NOT NULL
              ON CONFLICT (key) DO UPDATE SET value = max(CAST(value AS INTEGER), CAST(excluded.value AS INTEGER))",
         )?
-        .execute((DELETED_UNTIL, id))
+        .execute((Meta::DeletedUntil, id))
         .map(drop)
     }
 }

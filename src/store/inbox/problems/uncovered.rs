@@ -2,16 +2,14 @@
 //! reworded. It then has an entry in `unused_input` for each cause, which lasts as long as these rows
 //! are worth sending.
 //!
-//! That time is in the table `mark`, under the entry's key, in UTC milliseconds.
+//! That time is in the table `mark`, under the entry's key, in UTC milliseconds. The built-in source
+//! has the entries of all lists.
 
 use rusqlite::{Connection, Result, params};
 
 use super::unused::Handled;
 use crate::model::unused::{REWORDED, ROWS, UNCOVERED, UnusedInput};
-use crate::store::inbox::Turn;
-
-/// The built-in source, which has the entries of all lists.
-const SOURCE: &str = "outbox";
+use crate::store::inbox::{OWN, Turn};
 
 /// What has become of the other list's messages.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -42,7 +40,7 @@ impl Cause {
     fn entry(self, list_key: &str) -> Handled {
         Handled {
             key: Some(self.key(list_key)),
-            source: Some(SOURCE.to_owned()),
+            source: Some(OWN.to_owned()),
             until_ms: i64::MAX,
         }
     }
@@ -72,7 +70,7 @@ impl Turn<'_> {
             Cause::Cancelled => UNCOVERED,
             Cause::Reworded => REWORDED,
         };
-        self.note_unused(SOURCE, &[UnusedInput::new("send", Some(&key), ROWS, words)])
+        self.note_unused(OWN, &[UnusedInput::new("send", Some(&key), ROWS, words)])
     }
 
     /// Returns the number of entries that it has ended.

@@ -6,7 +6,7 @@ use crate::base::clock::{self, DAY_MS};
 use crate::model::reason::markers::WAITS_FOR_FLAG;
 use crate::store::db::{Lossy, from_row};
 use crate::store::inbox::jobs::first_run::WAIT_MAX;
-use crate::store::inbox::queue::due::VALID_URGENCIES;
+use crate::store::inbox::queue::claim::URGENCIES;
 use crate::store::inbox::rules::views::COUNT_MAX;
 
 /// The search for one destination.
@@ -32,10 +32,9 @@ pub(crate) struct InLine {
 /// The PENDING messages of the destination `?1` with one of these values of `behind`, and a due time
 /// in this range. Naming each urgency lets the index serve the range.
 fn pending(behind: &str, due: &str) -> String {
-    let urgencies = Vec::from_iter(VALID_URGENCIES.map(|one| one.to_string())).join(", ");
     format!(
         "FROM inbox INDEXED BY inbox_due
-          WHERE status = 'PENDING' AND destination = ?1 AND behind IN ({behind}) AND urgency IN ({urgencies}) AND due_ms {due}"
+          WHERE status = 'PENDING' AND destination = ?1 AND behind IN ({behind}) AND urgency IN ({URGENCIES}) AND due_ms {due}"
     )
 }
 

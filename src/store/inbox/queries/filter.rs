@@ -26,6 +26,7 @@ use crate::base::clock::{self, wall_ms};
 use crate::model::lifecycle::Status;
 use crate::model::recipient::{RecipientSearch, Region};
 use crate::store::db::Lossy;
+use crate::store::inbox::record::MEANT_MS;
 use crate::store::inbox::record::list_keys::PREFIX;
 use crate::store::inbox::record::lookup::SOURCES;
 use crate::store::inbox::record::relation::IS_CHILD;
@@ -227,10 +228,7 @@ impl Filter {
     pub(crate) fn conditions(&self, values: &mut Vec<Value>) -> String {
         let mut sql = self.conditions_with("dedup_key = ?", values);
         if let Some(Range { start, end }) = self.period() {
-            sql.push_str(&format!(
-                " AND {} BETWEEN {start} AND {end} - 1",
-                period::MEANT_MS
-            ));
+            sql.push_str(&format!(" AND {MEANT_MS} BETWEEN {start} AND {end} - 1"));
         }
         if self.needs_report() {
             sql.push_str(" AND FALSE");
@@ -264,7 +262,7 @@ impl Filter {
         }
 
         if let Some(before_ms) = self.meant_before_ms {
-            sql.push_str(&format!(" AND {} < {before_ms}", period::MEANT_MS));
+            sql.push_str(&format!(" AND {MEANT_MS} < {before_ms}"));
         }
         if self.no_lists {
             sql.push_str(&format!(" AND dedup_key NOT GLOB '{PREFIX}*:*'"));

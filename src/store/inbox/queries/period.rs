@@ -13,11 +13,9 @@ use rusqlite::{Connection, OptionalExtension, Result};
 use crate::model::lifecycle::Status;
 use crate::store::db::Lossy;
 use crate::store::inbox::last_adoption_ms;
-use crate::store::inbox::record::REQUESTED_MS;
+use crate::store::inbox::record::{MEANT_MS, REQUESTED_MS};
 
 const SAMPLE_STEP: i64 = 200;
-/// SQL: when the application wanted the message to go. Valid in the inbox and in an outbox.
-pub(super) const MEANT_MS: &str = "max(created_at_ms, ifnull(not_before_ms, 0))";
 /// The condition of the index `inbox_ended`.
 const HAS_ENDED: &str =
     "status <> 'PENDING' AND status <> 'SENDING' AND status <> 'HELD' AND status <> 'PARKED'";

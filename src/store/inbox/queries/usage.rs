@@ -11,7 +11,6 @@ use crate::model::content::Native;
 use crate::model::lifecycle::Status;
 use crate::model::reports::Delivery;
 use crate::store::db::{Lossy, NamedRow, from_row};
-use crate::store::inbox::privacy::retention::DELETED_UNTIL;
 use crate::store::inbox::record::rendered::RENDERED;
 use crate::store::inbox::{Meta, forgotten_before_ms, meta};
 
@@ -130,7 +129,7 @@ pub(crate) fn deleted_until_ms(
     inbox: &Connection,
     wiped_after: Duration,
 ) -> rusqlite::Result<Option<i64>> {
-    if let Some(ms) = meta(inbox, DELETED_UNTIL)? {
+    if let Some(ms) = meta(inbox, Meta::DeletedUntil)? {
         return Ok(ms.parse().ok());
     }
 

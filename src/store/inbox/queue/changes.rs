@@ -10,9 +10,6 @@ use crate::model::reason::markers;
 use crate::model::reports::Delivery;
 use crate::store::db::{ColumnNames, from_row};
 
-/// The outbox reason of a message that the vendor accepted but could not deliver.
-pub(crate) const UNDELIVERED: &str = markers::UNDELIVERED;
-
 /// The reason to write back to the outbox row. PENDING and SENDING messages have none.
 pub(crate) fn reason_in_outbox<'a>(
     status: Status,
@@ -22,7 +19,7 @@ pub(crate) fn reason_in_outbox<'a>(
     match (status, delivery.and_then(Delivery::parse)) {
         (Status::Pending | Status::Sending, _) => None,
         (_, Some(Delivery::Undelivered)) if reason == Some(markers::NO_FALLBACK_REPORT) => reason,
-        (Status::Sent, Some(Delivery::Undelivered)) => Some(UNDELIVERED),
+        (Status::Sent, Some(Delivery::Undelivered)) => Some(markers::UNDELIVERED),
         _ => reason,
     }
 }

@@ -8,12 +8,6 @@ use rusqlite::{Connection, params};
 use crate::model::lifecycle::Status;
 use crate::store::inbox::{EVER, Meta, Turn, meta, set_meta};
 
-/// Key in `meta`: the number of messages ever ingested, unless the highest row id is larger. So it
-/// needs no write until an id is reused.
-const ENQUEUED: Meta = Meta::Enqueued;
-/// Key in `meta`: the destinations that have their own Prometheus series, separated by spaces. The
-/// list only grows.
-const LABELS: Meta = Meta::CounterLabels;
 /// The label of destinations that are not configured. Their names come from applications, and could
 /// be anything.
 pub(crate) const OTHER: &str = "OTHER";
@@ -25,12 +19,13 @@ pub(crate) fn taken_over(inbox: &Connection) -> rusqlite::Result<i64> {
             "SELECT max(coalesce((SELECT max(id) FROM inbox), 0),
                         coalesce((SELECT CAST(value AS INTEGER) FROM meta WHERE key = ?1), 0))",
         )?
-        .query_row([ENQUEUED], |row| row.get(0))
+        .query_row([Meta::Enqueued], |row| row.get(0))
 }
 
 /// The destinations that have their own series; `None` until an agent has recorded them.
 pub(crate) fn labels(inbox: &Connection) -> rusqlite::Result<Option<BTreeSet<String>>> {
-    Ok(meta(inbox, LABELS)?.map(|names| names.split_whitespace().map(str::to_owned).collect()))
+    Ok(meta(inbox, Meta::CounterLabels)?
+        .map(|names| names.split_whitespace().map(str::to_owned).collect()))
 }
 
 /// How many messages have ever finished, by destination and status.
@@ -55,13 +50,13 @@ impl Turn<'_> {
         self.prepare_cached(
             "UPDATE meta SET value = CAST(value AS INTEGER) + 1 WHERE key = ?1 AND CAST(value AS INTEGER) >= ?2",
         )?
-        .execute(params![ENQUEUED, self.last_insert_rowid()])
+        .execute(params![Meta::Enqueued, self.last_insert_rowid()])
         .map(drop)
     }
 
     /// Stores the number of messages ever ingested. Call this before deleting messages.
     pub(in crate::store::inbox) fn store_enqueued(&self) -> rusqlite::Result<()> {
-        set_meta(self, ENQUEUED, &taken_over(self)?.to_string())
+        set_meta(self, Meta::Enqueued, &taken_over(self)?.to_string())
     }
 
     /// Stores the enqueued count, and gives each new destination its own series. Call this in the
@@ -79,7 +74,7 @@ impl Turn<'_> {
                 self.keep_under_other(name)?;
             }
         }
-        set_meta(self, LABELS, &Vec::from_iter(labels).join(" "))
+        set_meta(self, Meta::CounterLabels, &Vec::from_iter(labels).join(" "))
     }
 
     /// Moves a newly configured destination's totals to `OTHER`. They were reported under that

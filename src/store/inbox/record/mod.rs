@@ -283,6 +283,9 @@ pub(crate) fn actions(inbox: &Connection, target: &str) -> rusqlite::Result<Vec<
         .collect()
 }
 
+/// SQL: when the application wanted the message to go. Valid in the inbox and in an outbox.
+pub(in crate::store::inbox) const MEANT_MS: &str = "max(created_at_ms, ifnull(not_before_ms, 0))";
+
 /// SQL for the start time of the current `inbox` row's last request that may have reached the
 /// vendor. NULL if none is recorded.
 pub(in crate::store::inbox) const REQUESTED_MS: &str = "(SELECT max(ms) FROM (

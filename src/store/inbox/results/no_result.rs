@@ -5,15 +5,13 @@ use rusqlite::{Connection, params};
 
 use crate::model::reason::ReasonCode;
 use crate::store::db::Lossy;
-use crate::store::inbox::meta_keys::meta_json;
+use crate::store::inbox::meta_keys::{meta_json, set_meta_json};
 use crate::store::inbox::rules::views;
-use crate::store::inbox::{Meta, Turn, set_meta};
+use crate::store::inbox::{Meta, Turn};
 
 const OVERDUE_MS: i64 = 86_400_000;
 /// How far back the scan reaches. Older messages would no longer count as a problem.
 const SHOWN_MS: i64 = 7 * 86_400_000;
-/// The time and the id of the last message that was examined.
-const CURSOR: Meta = Meta::ResultsExamined;
 const ROWS: u32 = 2_000;
 
 /// A destination's messages with an overdue report.
@@ -60,7 +58,7 @@ impl Turn<'_> {
     ) -> rusqlite::Result<()> {
         let earliest_ms = self.now_ms - SHOWN_MS;
         let latest_ms = self.now_ms - OVERDUE_MS;
-        let stored: Option<(i64, i64)> = meta_json(self, CURSOR)?;
+        let stored: Option<(i64, i64)> = meta_json(self, Meta::ResultsExamined)?;
         // A cursor in the future was written under a wrong clock.
         let (time_ms, id) = stored
             .filter(|(time_ms, _)| (earliest_ms..=latest_ms).contains(time_ms))
@@ -91,6 +89,6 @@ impl Turn<'_> {
             .execute(params![id, reason, self.next_change()])?;
         }
 
-        set_meta(self, CURSOR, &format!("[{time_ms},{last_id}]"))
+        set_meta_json(self, Meta::ResultsExamined, &(time_ms, last_id))
     }
 }

@@ -8,8 +8,8 @@ use crate::model::message::MessageId;
 use crate::model::reason::{ReasonCode, markers};
 use crate::store::db::{Lossy, from_row};
 use crate::store::inbox::identity::missing::MissingPeriod;
-use crate::store::inbox::record::REQUESTED_MS;
 use crate::store::inbox::record::doubt::{CAUSE, Cause};
+use crate::store::inbox::record::{MEANT_MS, REQUESTED_MS};
 use crate::store::inbox::{By, Fact, Move, Turn, needs_adopt};
 
 /// A message that may have been sent, and that could still be sent again.
@@ -41,9 +41,6 @@ pub(crate) struct Sent {
     pub earliest_ms: i64,
     pub send_at_ms: i64,
 }
-
-/// SQL: when the current `inbox` row was first due.
-const DUE_MS: &str = "max(created_at_ms, ifnull(not_before_ms, 0))";
 
 /// What the inbox has recorded about the times of a message.
 struct Recorded {
@@ -154,7 +151,7 @@ pub(crate) fn unsettled(inbox: &Connection) -> rusqlite::Result<Vec<Unsettled>> 
 
     inbox.prepare_cached(&format!(
             "SELECT *, coalesce(first_request_ms, last_request_ms, created_at_ms) AS earliest_ms, coalesce(last_request_ms, updated_at_ms) AS latest_ms,
-                    coalesce(last_request_ms, {DUE_MS}) AS due_ms, coalesce(last_request_ms, {DUE_MS}) AS send_at_ms
+                    coalesce(last_request_ms, {MEANT_MS}) AS due_ms, coalesce(last_request_ms, {MEANT_MS}) AS send_at_ms
                FROM (SELECT id, message_id, dedup_key, vendor_ref, recipient, payload, destination, created_at_ms, taken_at_ms, updated_at_ms, not_before_ms,
                             (SELECT min(started_at_ms) FROM attempt WHERE message = inbox.id AND outcome <> 'NOT_SENT') AS first_request_ms,
                             {REQUESTED_MS} AS last_request_ms, {CAUSE} AS doubt,
@@ -181,8 +178,8 @@ pub(crate) fn sent_to_same_number(
     let before_rerun = "CASE WHEN created_at_ms > ?3 AND ifnull(not_before_ms, 0) <= created_at_ms
                              THEN max(?3, ifnull(nullif(not_before_ms, created_at_ms), ?3)) END";
     let sql = format!(
-        "SELECT id, message_id, vendor_ref, coalesce({REQUESTED_MS}, {before_rerun}, {DUE_MS}) AS earliest_ms,
-                coalesce({REQUESTED_MS}, {DUE_MS}) AS send_at_ms FROM inbox
+        "SELECT id, message_id, vendor_ref, coalesce({REQUESTED_MS}, {before_rerun}, {MEANT_MS}) AS earliest_ms,
+                coalesce({REQUESTED_MS}, {MEANT_MS}) AS send_at_ms FROM inbox
           WHERE phone = (SELECT phone FROM inbox WHERE id = ?1) AND (+status = 'SENT' OR ?2 AND +status = 'FAILED')"
     );
     inbox

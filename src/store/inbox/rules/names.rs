@@ -46,8 +46,6 @@ use crate::policy::consent::OptOut;
 use crate::store::db::{self, Lossy};
 use crate::store::inbox::{Meta, meta};
 
-pub(in crate::store::inbox) const KEY: Meta = Meta::DestinationNames;
-
 /// The current and former names of destinations.
 #[derive(Clone, PartialEq, Default, Serialize, Deserialize)]
 pub(crate) struct Names {
@@ -108,14 +106,15 @@ pub(in crate::store::inbox) struct Changes {
 
 impl Names {
     pub(crate) fn read(inbox: &Connection) -> rusqlite::Result<Self> {
-        let Some(json) = meta(inbox, KEY)? else {
+        let key = Meta::DestinationNames;
+        let Some(json) = meta(inbox, key)? else {
             return Ok(Self::default());
         };
 
         // Fail if the record is damaged. Treating it as empty would lift the opt-outs that are
         // scoped to former names.
         serde_json::from_str(&json)
-            .map_err(|_| db::other(format!("the row {:?} of meta is damaged", KEY.as_str())))
+            .map_err(|_| db::other(format!("the row {:?} of meta is damaged", key.as_str())))
     }
 
     /// The names as they would be after a start with these settings, for read-only commands.

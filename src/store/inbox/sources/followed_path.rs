@@ -14,8 +14,8 @@ use rusqlite::{Connection, OptionalExtension, Result};
 use serde::{Deserialize, Serialize};
 
 use crate::store::db::Lossy;
-use crate::store::inbox::meta_keys::set_meta_json;
-use crate::store::inbox::{Meta, Turn, meta};
+use crate::store::inbox::meta_keys::{meta_json, set_meta_json};
+use crate::store::inbox::{Meta, Turn};
 
 #[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct FollowedPath {
@@ -36,8 +36,7 @@ impl FollowedPath {
             return Ok(None);
         };
 
-        let stored = meta(inbox, Meta::LinkTarget.of(source))?;
-        let stored = stored.and_then(|json| serde_json::from_str::<Self>(&json).ok());
+        let stored = meta_json::<Self>(inbox, Meta::LinkTarget.of(source))?;
         Ok(Some(match stored {
             Some(stored) if stored.named == named => stored,
             _ => Self {

@@ -34,12 +34,11 @@ use crate::policy::route::CHECK_KIND;
 use crate::policy::{consent, lateness};
 use crate::settings::limits::Quota;
 use crate::store::db::Lossy;
+use crate::store::inbox::meta_keys::meta_json;
 use crate::store::inbox::problems::outages;
 use crate::store::inbox::record::relation::is_copy_id;
-use crate::store::inbox::{Meta, Turn, meta, set_meta};
+use crate::store::inbox::{Meta, Turn, set_meta};
 
-const CLOCK_KEY: Meta = Meta::LimitsClock;
-const HASH_KEY: Meta = Meta::LimitsKey;
 /// A value of `inbox.limit_state`: `same_text` held the message. Once an operator releases it, the
 /// message bypasses all limits.
 const HELD: &str = "HELD";
@@ -321,7 +320,7 @@ impl<'a> Limiter<'a> {
             return Ok(basis);
         }
 
-        let key = self.turn.hash_key(HASH_KEY)?;
+        let key = self.turn.hash_key(Meta::LimitsKey)?;
         let at_ms = self.steady_ms()?;
         Ok(self.basis.get_or_init(|| Basis { key, at_ms }))
     }
@@ -346,7 +345,7 @@ impl<'a> Limiter<'a> {
 
         if clock != stored {
             let json = serde_json::to_string(&clock).unwrap_or_default();
-            set_meta(self.turn, CLOCK_KEY, &json)?;
+            set_meta(self.turn, Meta::LimitsClock, &json)?;
         }
         Ok(now_ms)
     }
@@ -387,9 +386,7 @@ fn wall_offset_ms(inbox: &Connection) -> rusqlite::Result<i64> {
 }
 
 fn stored_clock(inbox: &Connection) -> rusqlite::Result<SteadyClock> {
-    Ok(meta(inbox, CLOCK_KEY)?
-        .and_then(|json| serde_json::from_str(&json).ok())
-        .unwrap_or_default())
+    Ok(meta_json(inbox, Meta::LimitsClock)?.unwrap_or_default())
 }
 
 fn latest_admission_ms(inbox: &Connection) -> rusqlite::Result<i64> {

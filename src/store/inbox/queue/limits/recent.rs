@@ -8,13 +8,13 @@ use std::time::Duration;
 use ring::hmac;
 use rusqlite::{Connection, OptionalExtension};
 
-use super::{HASH_KEY, Hashes, repeats, same_text_window, wall_offset_ms};
+use super::{Hashes, repeats, same_text_window, wall_offset_ms};
 use crate::base::clock;
 use crate::config::Settings;
 use crate::model::message::Message;
 use crate::policy::route;
 use crate::store::db::Lossy;
-use crate::store::inbox::meta;
+use crate::store::inbox::{Meta, meta};
 
 /// The admissions that `same_text` compares with.
 pub(crate) struct RecentTexts<'a> {
@@ -34,7 +34,7 @@ impl<'a> RecentTexts<'a> {
         let Some(window) = settings.limits.same_text else {
             return Ok(None);
         };
-        let Some(secret) = meta(inbox, HASH_KEY)? else {
+        let Some(secret) = meta(inbox, Meta::LimitsKey)? else {
             return Ok(None);
         };
 

@@ -16,8 +16,8 @@ use super::{Context, Subject};
 use crate::base::clock::DAY_MS;
 use crate::config::Settings;
 use crate::model::reason::{Occasion, ReasonCode};
-use crate::store::inbox::meta_keys::meta_number;
-use crate::store::inbox::{Meta, meta};
+use crate::store::inbox::Meta;
+use crate::store::inbox::meta_keys::{meta_json, meta_number};
 
 /// For how long after going live a message that is ingested can be such a test. Later, an old time
 /// more likely comes from a wrong clock or an import. A scheduled message has no such limit, because
@@ -109,8 +109,7 @@ pub(in crate::store::inbox) fn real_periods(
     inbox: &Connection,
     destination: &str,
 ) -> Result<Vec<Range<i64>>> {
-    let json = meta(inbox, Meta::RealPeriods.of(destination))?.unwrap_or_default();
-    Ok(serde_json::from_str(&json).unwrap_or_default())
+    Ok(meta_json(inbox, Meta::RealPeriods.of(destination))?.unwrap_or_default())
 }
 
 pub(in crate::store::inbox) fn reason() -> String {

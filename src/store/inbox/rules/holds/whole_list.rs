@@ -14,8 +14,9 @@ use serde::{Deserialize, Serialize};
 use super::Subject;
 use crate::model::message::Message;
 use crate::model::reason::{Holds, Occasion, Reason, ReasonCode};
+use crate::store::inbox::meta_keys::meta_json;
 use crate::store::inbox::record::list_keys;
-use crate::store::inbox::{Fact, Meta, meta};
+use crate::store::inbox::{Fact, Meta};
 
 pub(in crate::store::inbox) const INHERITED: &str = "LIST_HOLD: its list is on hold. To end that, choose Continue sending on the list's page, or run the release that `onceward batch` shows for the list";
 
@@ -33,8 +34,7 @@ impl ListHold {
         let Some(list) = list_keys::list_key(key) else {
             return Ok(None);
         };
-        let stored = meta(inbox, Meta::ListHold.of(list))?;
-        Ok(stored.and_then(|json| serde_json::from_str(&json).ok()))
+        meta_json(inbox, Meta::ListHold.of(list))
     }
 
     /// The lists that are on hold, by their keys.
