@@ -51,10 +51,9 @@ impl Turn<'_> {
     }
 
     pub(crate) fn may_have_named_its_destination(&self, waiting: &Waiting) -> Result<bool> {
-        let names = Fact::NamedDestination.values(self, waiting.message.message_id.as_str())?;
-        let is_named = names
-            .iter()
-            .any(|name| name == waiting.message.destination.as_str());
+        let id = waiting.message.message_id.as_str();
+        let name = waiting.message.destination.as_str();
+        let is_named = Fact::NamedDestination.has_value(self, id, name)?;
         Ok(is_named || !has_read_rows(self, &waiting.source)?)
     }
 }

@@ -21,7 +21,7 @@ pub(crate) mod restore;
 pub(crate) mod retries;
 pub(crate) mod trace;
 
-use rusqlite::Connection;
+use rusqlite::{Connection, OptionalExtension};
 
 use super::{By, Turn, needs_adopt};
 use crate::model::message::MessageId;
@@ -68,11 +68,9 @@ impl Turn<'_> {
     }
 
     pub(crate) fn doubt(&self, id: i64) -> rusqlite::Result<Option<Cause>> {
-        let mut select = self.prepare_cached("SELECT cause FROM doubt WHERE message = ?1")?;
-        select
-            .query_map([id], |row| Ok(Cause::of(row.get_ref(0)?.as_str()?)))?
-            .next()
-            .transpose()
+        self.prepare_cached("SELECT cause FROM doubt WHERE message = ?1")?
+            .query_row([id], |row| Ok(Cause::of(row.get_ref(0)?.as_str()?)))
+            .optional()
     }
 
     pub(crate) fn has_incomplete_history(&self, id: i64) -> rusqlite::Result<bool> {
@@ -86,10 +84,7 @@ impl Turn<'_> {
               WHERE message > ?1 AND cause <> 'RETRY' AND fingerprint IS NULL AND status IN ('HELD', 'PARKED', 'ERROR', 'CANCELLED')
               ORDER BY message LIMIT 1",
         )?;
-        select
-            .query_map([after], |row| row.get(0))?
-            .next()
-            .transpose()
+        select.query_row([after], |row| row.get(0)).optional()
     }
 
     pub(super) fn remove_doubt(&self, id: i64) -> rusqlite::Result<()> {

@@ -146,6 +146,10 @@ impl Fact {
     pub(crate) fn is_true_of(self, inbox: &Connection, subject: &str) -> Result<bool> {
         Ok(!self.values(inbox, subject)?.is_empty())
     }
+
+    pub(crate) fn has_value(self, inbox: &Connection, subject: &str, value: &str) -> Result<bool> {
+        Ok(self.values(inbox, subject)?.iter().any(|one| one == value))
+    }
 }
 
 impl Turn<'_> {

@@ -18,6 +18,8 @@ use serde::{Deserialize, Serialize};
 pub(crate) use self::did::Did;
 pub(crate) use self::facts::Fact;
 use super::Turn;
+use crate::model::lifecycle::Status;
+use crate::model::message::MessageId;
 
 /// The actor and action of an audit entry.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -63,6 +65,17 @@ impl Turn<'_> {
         )?
         .execute(params![self.now_ms, by.who, by.did, target, before, after, by.note])
         .map(drop)
+    }
+
+    /// Records an action with the message's status before and after it.
+    pub(super) fn audit_move(
+        &self,
+        by: &By,
+        id: &MessageId,
+        from: Status,
+        to: Status,
+    ) -> Result<()> {
+        self.audit(by, id.as_str(), Some(from.as_str()), Some(to.as_str()))
     }
 }
 

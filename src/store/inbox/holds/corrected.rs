@@ -55,10 +55,7 @@ impl Turn<'_> {
                 continue;
             };
 
-            let has_request = matches!(
-                version.status,
-                Status::Sending | Status::Error | Status::Failed | Status::Sent
-            );
+            let has_request = version.shows_request();
             if has_request && !version.is_delivered() && version.number() != correction.number() {
                 self.establish(
                     Fact::NumberCorrected,

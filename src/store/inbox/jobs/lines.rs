@@ -15,6 +15,7 @@ use crate::store::inbox::identity::missing::MissingPeriod;
 use crate::store::inbox::meta_keys::meta_number;
 use crate::store::inbox::privacy::days::{Day, Days};
 use crate::store::inbox::queue::repeats::LaterRow;
+use crate::store::inbox::record::lookup::fingerprint_of;
 use crate::store::inbox::record::relation::{conflict_key, derived_id};
 use crate::store::inbox::{Arrival, Fact, InitialStatus, Meta, OWN, Turn, has_key, jobs, meta};
 
@@ -36,16 +37,11 @@ pub(crate) fn look_up(inbox: &Connection, key: &str) -> Result<Option<KnownKey>>
            FROM inbox WHERE source = ?1 AND dedup_key = ?2",
     )?;
     let read = |row: &rusqlite::Row<'_>| {
-        let text = |column: &str| row.lossy::<String>(column);
         let is_wiped: bool = row.get("is_wiped")?;
         let fingerprint = if is_wiped {
             None
         } else {
-            Some(fingerprint::of_parts(
-                &text("kind")?,
-                &text("recipient")?,
-                &text("payload")?,
-            ))
+            Some(fingerprint_of(row)?)
         };
 
         let status: Status = row.lossy("status")?;

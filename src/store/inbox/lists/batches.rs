@@ -14,6 +14,7 @@ use crate::store::inbox::rules::objection;
 use crate::store::inbox::{By, Did, Fact, Meta, OWN, Turn, meta, set_meta};
 
 /// A message of a batch, from the inbox or an outbox.
+#[derive(Default)]
 pub(crate) struct Member {
     pub(crate) key: String,
     /// `None` if only the message's deduplication key is still known.
@@ -78,12 +79,7 @@ impl Member {
             expires_at_ms: row.lossy("expires_at_ms")?,
             reason: row.lossy("reason")?,
             is_undelivered: row.lossy("is_undelivered")?,
-            is_in_doubt: false,
-            has_doubt: false,
-            is_retrying: false,
-            is_delivered: false,
-            changed_at_ms: None,
-            facts: RowFacts::default(),
+            ..Self::default()
         })
     }
 }

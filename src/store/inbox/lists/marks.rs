@@ -185,10 +185,7 @@ impl Turn<'_> {
 
     /// The mark for a request that was made for the reminder, or may have been.
     fn request_of(&self, record: &Record) -> Result<Option<MarkKind>> {
-        if matches!(
-            record.status,
-            Status::Sending | Status::Sent | Status::Failed | Status::Error
-        ) {
+        if record.shows_request() {
             return Ok(Some(MarkKind::Reminded));
         }
 

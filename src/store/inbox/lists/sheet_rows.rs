@@ -79,10 +79,7 @@ pub(crate) fn of_key(inbox: &Connection, key: &str) -> rusqlite::Result<Option<S
         return Ok(None);
     }
 
-    inbox
-        .prepare_cached("SELECT * FROM sheet_row WHERE dedup_key = ?1")?
-        .query_row([list_row_key(key)], read)
-        .optional()
+    Ok(with_identity(inbox, list_row_key(key))?.map(|(row, _)| row))
 }
 
 /// A page of a batch's rows with their keys, in the order of the sheet. Those that it no longer has

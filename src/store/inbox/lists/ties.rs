@@ -12,12 +12,11 @@ use jiff::tz::TimeZone;
 use rusqlite::{Connection, Result, params};
 
 use crate::base::clock;
-use crate::model::lifecycle::Status;
 use crate::model::mark::Digest;
 use crate::store::db::Lossy;
 use crate::store::inbox::record::event_group;
 use crate::store::inbox::record::lookup::SOURCES;
-use crate::store::inbox::{By, Did, Fact, Turn};
+use crate::store::inbox::{By, Fact, Turn};
 
 crate::base::named::named_enum! {
     /// Each begins with `repeats::KIND`, which tells it from the marks of reminders.
@@ -135,9 +134,7 @@ impl Turn<'_> {
         for record in event_group::members(self, source, &tie.dedup_key)? {
             let id = record.message.message_id.as_str();
             if record.status.is_waiting() {
-                self.hold(&[record.id], reason)?;
-                let (before, after) = (record.status.as_str(), Status::Held.as_str());
-                self.audit(&by.doing(Did::Hold), id, Some(before), Some(after))?;
+                self.hold_and_audit(&record, reason, by)?;
             } else {
                 self.establish(Fact::Contradicted, id, reason)?;
             }

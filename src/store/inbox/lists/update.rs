@@ -137,13 +137,7 @@ impl Turn<'_> {
         };
         self.set_requested_time(id, new.not_before_ms.max(earliest_ms))?;
 
-        let by = by.doing(Did::UpdateRow);
-        self.audit(
-            &by,
-            message.message_id.as_str(),
-            Some(status.as_str()),
-            Some(to.as_str()),
-        )?;
+        self.audit_move(&by.doing(Did::UpdateRow), &message.message_id, status, to)?;
         Ok(true)
     }
 
@@ -154,14 +148,9 @@ impl Turn<'_> {
         };
 
         if self.mark_removed_as(&record, why)? {
-            let before = record.status.as_str();
-            let after = Status::Cancelled.as_str();
-            self.audit(
-                &by.doing(Did::RemoveRow),
-                record.message.message_id.as_str(),
-                Some(before),
-                Some(after),
-            )?;
+            let id = &record.message.message_id;
+            let by = by.doing(Did::RemoveRow);
+            self.audit_move(&by, id, record.status, Status::Cancelled)?;
         }
         Ok(true)
     }
@@ -170,19 +159,22 @@ impl Turn<'_> {
     pub(crate) fn hold_row(&self, key: &str, why: RowHold, by: &By) -> rusqlite::Result<()> {
         let reason = ReasonCode::RowInvalid.with(why.detail());
         for record in event_group::members(self, OWN, key)? {
-            if !record.status.is_waiting() {
-                continue;
+            if record.status.is_waiting() {
+                self.hold_and_audit(&record, &reason, by)?;
             }
-
-            self.hold(&[record.id], &reason)?;
-            self.audit(
-                &by.doing(Did::Hold),
-                record.message.message_id.as_str(),
-                Some(record.status.as_str()),
-                Some(Status::Held.as_str()),
-            )?;
         }
         Ok(())
+    }
+
+    pub(super) fn hold_and_audit(
+        &self,
+        record: &Record,
+        reason: &str,
+        by: &By,
+    ) -> rusqlite::Result<()> {
+        self.hold(&[record.id], reason)?;
+        let id = &record.message.message_id;
+        self.audit_move(&by.doing(Did::Hold), id, record.status, Status::Held)
     }
 
     /// Holds a reminder for a customer whose earlier one a person has stopped.

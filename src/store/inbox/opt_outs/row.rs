@@ -7,7 +7,7 @@ use super::defects::Shape;
 use crate::model::recipient::{self, Region};
 use crate::policy::consent::OptOut;
 use crate::policy::opt_out_validity::RecipientKind;
-use crate::store::db::{Lossy, RawText};
+use crate::store::db::{Lossy, RawText, from_row};
 
 /// The columns that identify an opt-out in both `suppress` and the index. A row id cannot, because
 /// a restored file reuses ids.
@@ -77,12 +77,7 @@ impl OptOutRow {
             channel: row.get("channel")?,
             class: row.get("class")?,
         };
-        Ok(Self {
-            id: row.lossy("id")?,
-            identity,
-            note: row.lossy("note")?,
-            at_ms: row.lossy("at_ms")?,
-        })
+        from_row!(row => Self { id, identity: identity, note, at_ms })
     }
 }
 

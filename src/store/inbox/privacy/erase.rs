@@ -109,12 +109,7 @@ impl Turn<'_> {
             // Keeps retention from deleting its key ahead of schedule.
             set_meta(self, Meta::ErasedEarly.of(id), "")?;
             self.track_wipes(1, true)?;
-            self.audit(
-                by,
-                record.message.message_id.as_str(),
-                Some(before.as_str()),
-                Some(record.status.as_str()),
-            )?;
+            self.audit_move(by, &record.message.message_id, before, record.status)?;
         }
         Ok(record)
     }

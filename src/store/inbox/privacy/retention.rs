@@ -54,13 +54,12 @@ use super::days::{Day, Days, SPARE_DAYS};
 use crate::base::clock::{self, DAY_MS, ms};
 use crate::config::RetentionSettings;
 use crate::model::content::Native;
-use crate::model::fingerprint;
 use crate::model::lifecycle::Status;
 use crate::model::mark::MarkKind;
 use crate::model::message::MessageId;
 use crate::store::db::{Lossy, from_row};
 use crate::store::inbox::meta_keys::meta_number;
-use crate::store::inbox::record::lookup::SOURCES;
+use crate::store::inbox::record::lookup::{SOURCES, fingerprint_of};
 use crate::store::inbox::{Meta, Turn, set_meta};
 
 /// Maximum number of rows that one query of a step reads or deletes.
@@ -351,14 +350,11 @@ impl Turn<'_> {
                 "SELECT kind, recipient, payload FROM inbox WHERE id = ?1 AND fingerprint IS NULL",
             )?
             .query_row([id], |row| {
-                let text = |column: &str| row.lossy::<String>(column);
-                let payload = text("payload")?;
+                let payload: String = row.lossy("payload")?;
                 // Rows from earlier releases have no `message_type`. Derive it now, because that is
                 // impossible without the payload.
                 let message_type = Native::parse(&payload).message_type();
-                let fingerprint =
-                    fingerprint::of_parts(&text("kind")?, &text("recipient")?, &payload);
-                Ok((fingerprint, message_type))
+                Ok((fingerprint_of(row)?, message_type))
             })
             .optional()?;
         let Some((fingerprint, message_type)) = kept else {

@@ -3,7 +3,7 @@
 use rusqlite::{Connection, Result};
 
 use crate::model::lifecycle::Status;
-use crate::store::db::Lossy;
+use crate::store::db::{Lossy, from_row};
 
 #[derive(Clone, Debug)]
 pub(crate) struct Brief {
@@ -22,13 +22,9 @@ pub(crate) fn of_ids(inbox: &Connection, ids: &[i64]) -> Result<Vec<Brief>> {
             "SELECT id, message_id, status, coalesce(phone, recipient) AS phone FROM inbox
               WHERE id IN (SELECT value FROM json_each(?1))",
         )?
-        .query_map([serde_json::json!(ids).to_string()], |row| {
-            Ok(Brief {
-                id: row.lossy(0)?,
-                message_id: row.lossy(1)?,
-                status: row.get(2)?,
-                phone: row.lossy(3)?,
-            })
-        })?
+        .query_map(
+            [serde_json::json!(ids).to_string()],
+            |row| from_row!(row => Brief { id, message_id, status: row.get("status")?, phone }),
+        )?
         .collect()
 }

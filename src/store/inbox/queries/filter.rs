@@ -345,15 +345,11 @@ impl Filter {
             self.since_ms.unwrap_or(i64::MIN).into(),
         ];
         let conditions = self.inbox_conditions(&mut values);
-        let any: String = self
-            .groups()
-            .iter()
-            .map(|(_, condition)| format!("{condition} OR "))
-            .collect();
+        let any = any_of(&self.groups());
 
         let sql = format!(
             "SELECT id FROM inbox {BY_ID} WHERE id IN (SELECT value FROM json_each(?1)) AND taken_at_ms >= ?2
-                AND ({any} FALSE) {conditions} ORDER BY id DESC"
+                AND ({any}) {conditions} ORDER BY id DESC"
         );
         inbox
             .prepare(&sql)?
@@ -421,11 +417,7 @@ impl Filter {
             )
         };
         let groups = self.groups();
-        let any: String = groups
-            .iter()
-            .map(|(_, condition)| format!("{condition} OR "))
-            .collect();
-        let any = any + "FALSE";
+        let any = any_of(&groups);
 
         if self.has_few_keys(inbox)? {
             let sql = walk(BY_KEY, &format!("source IN ({SOURCES}) AND ({any})"));
@@ -547,6 +539,12 @@ impl Filter {
             ))?
             .query_row((&self.source, begin), |row| row.lossy(0))
     }
+}
+
+/// SQL: whether a row is in any of these groups.
+fn any_of(groups: &[(&str, String)]) -> String {
+    let conditions = groups.iter().map(|(_, condition)| condition.as_str());
+    Vec::from_iter(conditions.chain(["FALSE"])).join(" OR ")
 }
 
 /// A lower bound for the ids of messages that are not wiped.

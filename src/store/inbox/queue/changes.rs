@@ -2,7 +2,7 @@
 //! has applied as its cursor. The relay reads the changes after the cursor, so none is lost and a
 //! restored outbox catches up.
 
-use rusqlite::{Connection, Row, params};
+use rusqlite::{Connection, OptionalExtension, Row, params};
 
 use crate::model::lifecycle::Status;
 use crate::model::message::MessageId;
@@ -73,10 +73,7 @@ pub(crate) fn last_changes_of(
         inbox.prepare_cached(&format!("{SELECT} WHERE message_id = ?1 AND change <= ?2"))?;
     let mut known = Vec::new();
     for id in ids {
-        let mut changes = statement.query_map(params![id, change], read)?;
-        if let Some(change) = changes.next() {
-            known.push(change?);
-        }
+        known.extend(statement.query_row(params![id, change], read).optional()?);
     }
     Ok(known)
 }

@@ -15,7 +15,7 @@ use rusqlite::{Connection, OptionalExtension, Row, ToSql, params, params_from_it
 use super::damage::damaged_column;
 use crate::model::content::MessageType;
 use crate::model::message::{DestinationName, Message};
-use crate::store::db::{ColumnNames, Lossy, NamedRow};
+use crate::store::db::{ColumnNames, Lossy, NamedRow, from_row};
 use crate::store::inbox::record::rendered::{self, RENDERED};
 use crate::store::inbox::{MESSAGE, Turn, message};
 
@@ -98,12 +98,7 @@ pub(crate) fn queue_heads(
         "SELECT urgency, due_ms FROM inbox WHERE status = 'PENDING' AND destination = ?1 AND behind = 0 AND urgency BETWEEN ?2 AND ?3
           ORDER BY urgency, due_ms LIMIT 1",
     )?;
-    let read = |row: &Row<'_>| {
-        Ok(QueueHead {
-            urgency: row.lossy("urgency")?,
-            due_ms: row.lossy("due_ms")?,
-        })
-    };
+    let read = |row: &Row<'_>| from_row!(row => QueueHead { urgency, due_ms });
 
     let mut heads = Vec::new();
     let mut from = *VALID_URGENCIES.start();

@@ -116,12 +116,7 @@ impl Turn<'_> {
             return Ok(false);
         }
 
-        self.audit(
-            by,
-            change.message_id.as_str(),
-            Some(from.as_str()),
-            Some(to.as_str()),
-        )?;
+        self.audit_move(by, &change.message_id, from, to)?;
         Ok(true)
     }
 
@@ -138,9 +133,8 @@ impl Turn<'_> {
         self.move_on(record.id, record.status, status, reason.as_deref())?;
         self.revise_if_holds_changed(record)?;
 
-        let id = record.message.message_id.as_str();
-        let (before, after) = (record.status.as_str(), status.as_str());
-        self.audit(&by.doing(Did::Release), id, Some(before), Some(after))
+        let id = &record.message.message_id;
+        self.audit_move(&by.doing(Did::Release), id, record.status, status)
     }
 
     /// Changes a message's status; false if it is no longer `from`. A message that waits for a

@@ -14,7 +14,6 @@ use super::relation::{IS_CHILD, Relation, Role, copy_id};
 use crate::model::lifecycle::Status;
 use crate::model::message::MessageId;
 use crate::model::reason::ReasonCode;
-use crate::store::inbox::record::event_group;
 use crate::store::inbox::{Fact, Record, is_retained, known_key, records};
 
 /// How many generations of copies (a copy, its copy, and so on) to search for after a restore: in
@@ -357,7 +356,7 @@ pub(crate) fn other_content(
     inbox: &Connection,
     record: &Record,
 ) -> rusqlite::Result<Option<MessageId>> {
-    let event = event_group::members(inbox, &record.source, &record.message.dedup_key)?;
+    let event = members(inbox, &record.source, &record.message.dedup_key)?;
     let conflict = event
         .into_iter()
         .find(|member| member.id != record.id && member.is_held_conflict());

@@ -1,7 +1,6 @@
 //! The keys and ids that make a message a row of a list.
 
 use crate::model::message::MessageId;
-use crate::store::inbox::record::list_keys;
 use crate::store::inbox::{Meta, OWN};
 
 /// The key prefix of every batch and its messages. In SQL, `'batch;'` is the upper bound of that
@@ -38,5 +37,5 @@ pub(crate) fn is_same_row(key: &str, one: &MessageId, other: &MessageId) -> bool
 
 /// Whether a message with this source and key is a row of a list.
 pub(in crate::store::inbox) fn is_row(source: &str, dedup_key: &str) -> bool {
-    source == OWN && dedup_key.starts_with(list_keys::PREFIX)
+    source == OWN && dedup_key.starts_with(PREFIX)
 }

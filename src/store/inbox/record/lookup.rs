@@ -4,7 +4,7 @@ use rusqlite::{Connection, OptionalExtension};
 
 use crate::model::fingerprint;
 use crate::model::message::MessageId;
-use crate::store::db::Lossy;
+use crate::store::db::{Lossy, from_row};
 use crate::store::inbox::Turn;
 
 /// Every source name in `inbox`, with one index seek each.
@@ -61,24 +61,23 @@ pub(crate) fn known_key(
     let read = |row: &rusqlite::Row<'_>| {
         let fingerprint = match row.lossy("fingerprint")? {
             Some(fingerprint) => fingerprint,
-            None => fingerprint::of_parts(
-                &row.lossy::<String>("kind")?,
-                &row.lossy::<String>("recipient")?,
-                &row.lossy::<String>("payload")?,
-            ),
+            None => fingerprint_of(row)?,
         };
 
-        Ok(Known {
-            id: row.lossy("id")?,
-            message_id: row.lossy("message_id")?,
-            fingerprint,
-        })
+        from_row!(row => Known { id, message_id, fingerprint: fingerprint })
     };
 
     inbox
         .prepare_cached(sql)?
         .query_row([source, dedup_key], read)
         .optional()
+}
+
+/// The fingerprint of a row's `kind`, `recipient` and `payload`.
+pub(in crate::store::inbox) fn fingerprint_of(row: &rusqlite::Row<'_>) -> rusqlite::Result<String> {
+    let text = |column| row.lossy::<String>(column);
+    let (kind, recipient, payload) = (text("kind")?, text("recipient")?, text("payload")?);
+    Ok(fingerprint::of_parts(&kind, &recipient, &payload))
 }
 
 pub(crate) fn is_retained(inbox: &Connection, message_id: &str) -> rusqlite::Result<bool> {

@@ -85,6 +85,14 @@ impl Record {
         self.delivery() == Some(Delivery::Undelivered)
     }
 
+    /// Whether its status shows a request that may have reached a vendor.
+    pub(in crate::store::inbox) fn shows_request(&self) -> bool {
+        matches!(
+            self.status,
+            Status::Sending | Status::Sent | Status::Failed | Status::Error
+        )
+    }
+
     /// The record of a message that is still only in its outbox.
     pub(crate) fn not_ingested(message: Message, source: &str) -> Self {
         Self {
@@ -135,12 +143,8 @@ pub fn records(inbox: &Connection, ids: &[i64]) -> rusqlite::Result<Vec<Record>>
 
     let mut found = Vec::with_capacity(ids.len());
     for id in ids {
-        found.extend(
-            statement
-                .query_map([id], |row| record(inbox, row))?
-                .next()
-                .transpose()?,
-        );
+        let row = statement.query_row([id], |row| record(inbox, row));
+        found.extend(row.optional()?);
     }
     Ok(found)
 }

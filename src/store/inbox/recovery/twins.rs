@@ -41,11 +41,7 @@ impl Turn<'_> {
         };
 
         // A message that waits for a safe retry may have arrived, and only its own id is deduplicated.
-        let has_request = wrong.doubt == Some(Cause::Retry)
-            || matches!(
-                wrong.status,
-                Status::Sending | Status::Sent | Status::Failed | Status::Error
-            );
+        let has_request = wrong.doubt == Some(Cause::Retry) || wrong.shows_request();
         let is_cancelled = if has_request {
             self.cancel_twin(&right, &wrong, by)?
         } else {

@@ -12,10 +12,7 @@ pub(in crate::store::inbox) fn is_handled(
     message_id: &str,
     problem: ProblemKind,
 ) -> Result<bool> {
-    Ok(Fact::Handled
-        .values(inbox, message_id)?
-        .iter()
-        .any(|handled| handled == problem.as_str()))
+    Fact::Handled.has_value(inbox, message_id, problem.as_str())
 }
 
 /// Whether somebody has dealt with the result that the message now has, and so may have told the

@@ -23,8 +23,7 @@ pub(crate) enum Update {
 }
 
 fn has_printed(inbox: &Connection, job: &str, version: &Record) -> Result<bool> {
-    let jobs = Fact::Printed.values(inbox, version.message.message_id.as_str())?;
-    Ok(jobs.iter().any(|name| name == job))
+    Fact::Printed.has_value(inbox, version.message.message_id.as_str(), job)
 }
 
 /// The line with which `job` returns to an earlier version of `key`, if it does.

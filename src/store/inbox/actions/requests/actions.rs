@@ -101,12 +101,7 @@ impl Turn<'_> {
             } else {
                 Status::Error
             };
-            self.audit(
-                by,
-                message_id.as_str(),
-                Some(record.status.as_str()),
-                Some(after.as_str()),
-            )?;
+            self.audit_move(by, message_id, record.status, after)?;
         }
 
         if matches!(effect, Cancellation::TooLate | Cancellation::StopsRetries) {
@@ -280,12 +275,7 @@ impl Turn<'_> {
             _ => record.reason.as_deref(),
         };
         self.move_on(id, status, status, reason)?;
-        self.audit(
-            by,
-            message.message_id.as_str(),
-            Some(status.as_str()),
-            Some(status.as_str()),
-        )?;
+        self.audit_move(by, &message.message_id, status, status)?;
         Ok(Decision::Applied)
     }
 }

@@ -2,6 +2,8 @@
 //! own outbox row is not enough: it shows neither a cancellation that came too late nor the
 //! cancellation of key conflicts and copies.
 
+use std::collections::HashSet;
+
 use rusqlite::Connection;
 
 use super::by_application;
@@ -46,26 +48,19 @@ impl Turn<'_> {
                 continue;
             }
 
-            let all = self.messages_of_key(source, &cancel.dedup_key)?;
-            let version = |record| Ok(Lineage::of(self, record)?.version_key().to_owned());
-            let versions = all
-                .iter()
-                .map(version)
-                .collect::<rusqlite::Result<Vec<_>>>()?;
-
             // A cancellation that covers one message also covers the others with the same text.
-            let is_covered = |version: &String| {
-                all.iter()
-                    .zip(&versions)
-                    .any(|(record, other)| other == version && cancel.covers(record))
-            };
-            let messages = Vec::from_iter(
-                all.iter()
-                    .zip(&versions)
-                    .filter(|(_, version)| is_covered(version))
-                    .map(|(record, _)| record.clone()),
-            );
+            let mut all = Vec::new();
+            let mut covered = HashSet::new();
+            for record in self.messages_of_key(source, &cancel.dedup_key)? {
+                let version = Lineage::of(self, &record)?.version_key().to_owned();
+                if cancel.covers(&record) {
+                    covered.insert(version.clone());
+                }
+                all.push((record, version));
+            }
+            all.retain(|(_, version)| covered.contains(version));
 
+            let messages = Vec::from_iter(all.into_iter().map(|(record, _)| record));
             self.cancel_all(&messages, &by_application(source, Did::Cancel))?;
         }
         Ok(())

@@ -55,12 +55,10 @@ const EXPIRY_BATCH: u32 = 1_000;
 /// A counted message. Its times are those of the [`SteadyClock`].
 struct Admission {
     at_ms: i64,
-    recipient: i64,
-    content: i64,
+    hashes: Hashes,
     /// When the message was meant to go.
     due_ms: i64,
     is_scheduled: bool,
-    is_to_phone: bool,
 }
 
 /// Why a limit holds a message.
@@ -233,11 +231,9 @@ impl<'a> Limiter<'a> {
         };
 
         let window = same_text_window(window, admission.is_scheduled);
-        let Admission {
-            content, due_ms, ..
-        } = *admission;
-        let sent_ms = admission.is_to_phone.then_some(admission.at_ms);
-        let found = repeats::find(self.turn, content, due_ms, sent_ms, window, counts)?;
+        let Admission { hashes, due_ms, .. } = admission;
+        let sent_ms = hashes.is_to_phone.then_some(admission.at_ms);
+        let found = repeats::find(self.turn, hashes.content, *due_ms, sent_ms, window, counts)?;
         repeats::forget(self.turn, &found.unsent)?;
 
         let why = "it repeats a recent message to the same recipient ([limits] same_text)";
@@ -286,7 +282,7 @@ impl<'a> Limiter<'a> {
                   UNION ALL
                  SELECT * FROM (SELECT due_ms FROM admission WHERE recipient = ?1 AND due_ms > ?2 AND due_ms < ?2 + ?3 ORDER BY due_ms LIMIT ?4)",
             )?
-            .query_map(params![admission.recipient, due_ms, window_ms, quota.messages], |row| row.get(0))?
+            .query_map(params![admission.hashes.recipient, due_ms, window_ms, quota.messages], |row| row.get(0))?
             .collect::<rusqlite::Result<_>>()?;
 
         let mut times = [nearest, vec![due_ms]].concat();
@@ -298,20 +294,13 @@ impl<'a> Limiter<'a> {
 
     fn admission(&self, message: &Message, settings: &Settings) -> rusqlite::Result<Admission> {
         let &Basis { ref key, at_ms } = self.basis()?;
-        let Hashes {
-            recipient,
-            content,
-            is_to_phone,
-        } = Hashes::of(key, message, settings);
         let due_ms = at_ms - lateness::age_ms(message.meant_ms(), self.reading.wall.ms);
 
         Ok(Admission {
             at_ms,
-            recipient,
-            content,
+            hashes: Hashes::of(key, message, settings),
             due_ms,
             is_scheduled: message.not_before_ms > message.created_at_ms,
-            is_to_phone,
         })
     }
 
@@ -326,15 +315,10 @@ impl<'a> Limiter<'a> {
     }
 
     fn insert(&self, admission: &Admission, message: &Message) -> rusqlite::Result<()> {
-        let Admission {
-            at_ms,
-            recipient,
-            content,
-            ..
-        } = *admission;
+        let Admission { at_ms, hashes, .. } = admission;
         self.turn
             .prepare_cached("INSERT INTO admission (at_ms, recipient, content, due_ms, message_id) VALUES (?1, ?2, ?3, ?4, ?5)")?
-            .execute(params![at_ms, recipient, content, admission.due_ms, message.message_id])
+            .execute(params![at_ms, hashes.recipient, hashes.content, admission.due_ms, message.message_id])
             .map(drop)
     }
 

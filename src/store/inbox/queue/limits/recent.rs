@@ -48,21 +48,17 @@ impl<'a> RecentTexts<'a> {
     }
 
     pub(crate) fn contains(&self, rendered: &Message) -> rusqlite::Result<bool> {
-        let Hashes {
-            content,
-            is_to_phone,
-            ..
-        } = Hashes::of(&self.key, rendered, self.settings);
+        let hashes = Hashes::of(&self.key, rendered, self.settings);
         let now_ms = clock::wall_ms();
         let due_ms = rendered.not_before_ms.max(now_ms);
         let window = same_text_window(self.window, rendered.not_before_ms > now_ms);
 
         let steady_due_ms = due_ms.saturating_add(self.offset_ms);
         let is_readable = |message_id: Option<&str>| self.is_readable(message_id);
-        let sent_ms = is_to_phone.then_some(steady_due_ms);
+        let sent_ms = hashes.is_to_phone.then_some(steady_due_ms);
         let found = repeats::find(
             self.inbox,
-            content,
+            hashes.content,
             steady_due_ms,
             sent_ms,
             window,

@@ -3,7 +3,7 @@
 
 use rusqlite::Result;
 
-use crate::store::db::Lossy;
+use crate::store::db::{Lossy, from_row};
 use crate::store::inbox::record::event_group;
 use crate::store::inbox::{By, Did, Meta, Turn};
 
@@ -32,13 +32,7 @@ impl Turn<'_> {
             let last_row = self.last_row()?;
 
             let rows = statement.query_map([Meta::ErasedEarly.of("")], |row| {
-                Ok(Erasure {
-                    source: row.lossy(0)?,
-                    dedup_key: row.lossy(1)?,
-                    recipient: row.lossy(2)?,
-                    is_in_replaced,
-                    last_row,
-                })
+                from_row!(row => Erasure { source, dedup_key, recipient, is_in_replaced: is_in_replaced, last_row: last_row })
             })?;
             found.extend(rows.collect::<Result<Vec<_>>>()?);
         }

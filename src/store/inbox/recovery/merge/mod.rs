@@ -34,6 +34,7 @@ use crate::model::revision::Revision;
 use crate::store::db::{Lossy, from_row};
 use crate::store::inbox::record::doubt::Cause;
 use crate::store::inbox::record::list_keys;
+use crate::store::inbox::record::lookup::fingerprint_of;
 use crate::store::inbox::record::relation::{Role, conflict_key};
 use crate::store::inbox::shared::hand_back::IS_NO_TOMBSTONE;
 use crate::store::inbox::sources::IS_SHARED;
@@ -147,11 +148,7 @@ impl Stored {
     }
 
     fn holds(&self) -> Holds<'_> {
-        let reason = match self.status {
-            Status::Held | Status::Parked => self.reason.as_deref(),
-            _ => None,
-        };
-        Holds::parse(reason)
+        Holds::of(self.status, self.reason.as_deref())
     }
 }
 
@@ -386,10 +383,7 @@ impl Merger<'_> {
         let content = self
             .turn
             .prepare_cached("SELECT kind, recipient, coalesce(fingerprint, payload) AS payload FROM replaced.inbox WHERE id = ?1")?
-            .query_row([theirs.id], |row| {
-                let text = |column| row.lossy::<String>(column);
-                Ok(fingerprint::of_parts(&text("kind")?, &text("recipient")?, &text("payload")?))
-            })?;
+            .query_row([theirs.id], fingerprint_of)?;
 
         let known = known_key(self.turn, &ours.source, &ours.dedup_key)?;
         Ok(known
