@@ -461,7 +461,7 @@ impl Turn<'_> {
 mod tests {
     use super::*;
     use crate::model::message::Message;
-    use crate::store::db;
+    use crate::store::inbox::tests::{new_inbox, queue};
     use crate::store::inbox::{Arrival, Inbox, InitialStatus};
 
     const SETTINGS: RetentionSettings = RetentionSettings {
@@ -494,32 +494,16 @@ mod tests {
     }
 
     fn arrives(turn: &Turn<'_>, key: &str, status: Status) {
-        turn.ingest(
-            "outbox",
-            &Arrival {
-                message: Message::for_tests(key),
-                initial: InitialStatus::Wait,
-            },
-            None,
-        )
-        .expect("taken");
-        let id = turn.last_insert_rowid();
+        let id = queue(turn, Message::for_tests(key)).expect("taken");
         assert!(
             turn.move_on(id, Status::Pending, status, Some("any"))
                 .expect("moved")
         );
     }
 
-    fn inbox() -> (tempfile::TempDir, Inbox) {
-        let folder = tempfile::tempdir().expect("a folder");
-        let path = folder.path().join("inbox.db");
-        drop(db::create(&path, db::schema("inbox")).expect("made"));
-        (folder, Inbox::open(&path).expect("opens"))
-    }
-
     #[test]
     fn f24_texts_go_after_30_days_and_keys_after_400_but_nothing_that_needs_a_person() {
-        let (_folder, mut inbox) = inbox();
+        let mut inbox = new_inbox().expect("opens");
         on_day(&mut inbox, 1_000, false, |turn| {
             arrives(turn, "sent", Status::Sent);
             arrives(turn, "lost", Status::Error);
@@ -540,8 +524,7 @@ mod tests {
                         None,
                     )
                     .expect("moved");
-                }
-                if day == 1_100 {
+
                     // The event is inserted again.
                     let again = Arrival {
                         message: Message::for_tests("sent"),
@@ -562,7 +545,7 @@ mod tests {
 
     #[test]
     fn f20_a_clock_that_is_years_ahead_costs_one_day_of_keys_a_day() {
-        let (_folder, mut inbox) = inbox();
+        let mut inbox = new_inbox().expect("opens");
         for day in 0..500 {
             on_day(&mut inbox, day, false, |turn| {
                 arrives(turn, &format!("key {day}"), Status::Sent)

@@ -209,15 +209,11 @@ impl Turn<'_> {
 mod tests {
     use super::*;
     use crate::model::message::Message;
-    use crate::store::db;
-    use crate::store::inbox::Inbox;
+    use crate::store::inbox::tests::new_inbox;
 
     #[test]
     fn an_outbox_that_answers_again_ends_no_other_waits() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let path = folder.path().join("inbox.db");
-        drop(db::create(&path, db::schema("inbox")).expect("made"));
-        let mut inbox = Inbox::open(&path).expect("opens");
+        let mut inbox = new_inbox().expect("opens");
         let turn = inbox.begin(1_000, "2026-12-17").expect("begins");
         for (id, source, reason, goes_on) in [
             (

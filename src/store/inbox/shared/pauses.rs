@@ -117,15 +117,11 @@ impl Turn<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::store::db;
-    use crate::store::inbox::Inbox;
+    use crate::store::inbox::tests::new_inbox;
 
     #[test]
     fn a_resume_ends_only_earlier_pauses_whichever_source_they_came_from() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let path = folder.path().join("inbox.db");
-        drop(db::create(&path, db::schema("inbox")).expect("created"));
-        let mut inbox = Inbox::open(&path).expect("opens");
+        let mut inbox = new_inbox().expect("opens");
         // this server's clock is ahead
         let turn = inbox.begin(9_000, "2026-12-17").expect("begins");
         for (source, revision, is_paused, stays_paused) in [
