@@ -3,9 +3,7 @@
 
 use std::time::Duration;
 
-use tokio_postgres::types::Type;
-
-use super::{BEGIN, Server};
+use super::{BEGIN, Server, typed};
 use crate::model::reason::ReasonCode;
 use crate::store::db::DbError;
 use crate::store::outbox::shared::{Reassigned, SILENCE_MIN, SharingAgent};
@@ -14,10 +12,7 @@ pub(super) fn last_applied_change(
     server: &mut Server,
     agent: &str,
 ) -> Result<Option<i64>, DbError> {
-    let rows = server.ask(
-        "SELECT told FROM onceward.agent WHERE id = $1",
-        &[(&agent, Type::TEXT)],
-    )?;
+    let rows = server.ask("SELECT told FROM onceward.agent WHERE id = $1", &[&agent])?;
     Ok(rows.first().map(|row| row.get("told")))
 }
 
@@ -63,12 +58,12 @@ impl Server {
             client.batch_execute(&format!("SET LOCAL statement_timeout = {longest_ms}")).await?;
 
             let silent_s = (SILENCE_MIN + longest).as_secs() as i64;
-            let seen = client
-                .query_typed_one(
-                    "SELECT extract(epoch FROM clock_timestamp() - seen_at)::bigint FROM onceward.agent WHERE id = $1 FOR UPDATE",
-                    &[(from, Type::TEXT)],
-                )
-                .await?;
+            let seen = typed::query_one(
+                client,
+                "SELECT extract(epoch FROM clock_timestamp() - seen_at)::bigint FROM onceward.agent WHERE id = $1 FOR UPDATE",
+                &[from],
+            )
+            .await?;
             let seen_s: Option<i64> = seen.get(0);
             if let Some(seen_s) = seen_s
                 && seen_s < silent_s
@@ -82,55 +77,55 @@ impl Server {
 
             // If the lost agent has not reconciled with the server that a failover promoted, it may
             // have sent any row that looks unclaimed.
-            let held = client
-                .execute_typed(
-                    "UPDATE onceward.outbox SET status = 'PUBLISHING', reason = coalesce(reason, $3), claimed_by = $2,
-                                                claimed_at_ms = onceward.now_ms(), is_aside = false
-                      WHERE status = 'PENDING' AND EXISTS (SELECT FROM onceward.agent WHERE id = $1 AND seen_at IS NOT NULL
-                                                              AND compared IS DISTINCT FROM onceward.server_id())",
-                    &[(from, Type::TEXT), (to, Type::TEXT), (&forgotten, Type::TEXT)],
-                )
-                .await?;
+            let held = typed::execute(
+                client,
+                "UPDATE onceward.outbox SET status = 'PUBLISHING', reason = coalesce(reason, $3), claimed_by = $2,
+                                            claimed_at_ms = onceward.now_ms(), is_aside = false
+                  WHERE status = 'PENDING' AND EXISTS (SELECT FROM onceward.agent WHERE id = $1 AND seen_at IS NOT NULL
+                                                          AND compared IS DISTINCT FROM onceward.server_id())",
+                &[from, to, &forgotten],
+            )
+            .await?;
 
             // Also hold the rows that other agents are ingesting: the failover may have lost a
             // hand-back that gave them to the lost agent.
-            let claimed = client
-                .execute_typed(
-                    "UPDATE onceward.outbox SET reason = $2
-                      WHERE status = 'PUBLISHING' AND claimed_by <> $1 AND reason IS NULL AND EXISTS (
-                        SELECT FROM onceward.agent WHERE id = $1 AND seen_at IS NOT NULL AND compared IS DISTINCT FROM onceward.server_id())",
-                    &[(from, Type::TEXT), (&forgotten, Type::TEXT)],
-                )
-                .await?;
+            let claimed = typed::execute(
+                client,
+                "UPDATE onceward.outbox SET reason = $2
+                  WHERE status = 'PUBLISHING' AND claimed_by <> $1 AND reason IS NULL AND EXISTS (
+                    SELECT FROM onceward.agent WHERE id = $1 AND seen_at IS NOT NULL AND compared IS DISTINCT FROM onceward.server_id())",
+                &[from, &forgotten],
+            )
+            .await?;
 
             // The lost agent certainly did not send these rows.
-            let free = client
-                .execute_typed(
-                    "UPDATE onceward.outbox AS row SET status = 'PENDING', claimed_by = NULL, claimed_at_ms = NULL
-                      WHERE claimed_by = $1 AND status = 'PUBLISHING' AND NOT onceward.is_doubtful(row)
-                        AND EXISTS (SELECT FROM onceward.agent WHERE id = $1 AND compared = onceward.server_id())",
-                    &[(from, Type::TEXT)],
-                )
-                .await?;
+            let free = typed::execute(
+                client,
+                "UPDATE onceward.outbox AS row SET status = 'PENDING', claimed_by = NULL, claimed_at_ms = NULL
+                  WHERE claimed_by = $1 AND status = 'PUBLISHING' AND NOT onceward.is_doubtful(row)
+                    AND EXISTS (SELECT FROM onceward.agent WHERE id = $1 AND compared = onceward.server_id())",
+                &[from],
+            )
+            .await?;
 
             // It may have sent all of its other open rows.
-            let doubtful = client
-                .execute_typed(
-                    "UPDATE onceward.outbox SET status = 'PUBLISHING', claimed_by = $2, claimed_at_ms = onceward.now_ms(),
-                            reason = concat_ws('; ', $3, substring(reason FROM $4))
-                      WHERE claimed_by = $1 AND status IN ('PUBLISHING', 'PUBLISHED', 'ERROR')",
-                    &[(from, Type::TEXT), (to, Type::TEXT), (&reason, Type::TEXT), (&kept_holds(), Type::TEXT)],
-                )
-                .await?;
+            let doubtful = typed::execute(
+                client,
+                "UPDATE onceward.outbox SET status = 'PUBLISHING', claimed_by = $2, claimed_at_ms = onceward.now_ms(),
+                        reason = concat_ws('; ', $3, substring(reason FROM $4))
+                  WHERE claimed_by = $1 AND status IN ('PUBLISHING', 'PUBLISHED', 'ERROR')",
+                &[from, to, &reason, &kept_holds()],
+            )
+            .await?;
 
-            client
-                .execute_typed(
-                    "UPDATE onceward.agent SET seen_at = NULL, compared = onceward.server_id() WHERE id = $1",
-                    &[(from, Type::TEXT)],
-                )
-                .await?;
+            typed::execute(
+                client,
+                "UPDATE onceward.agent SET seen_at = NULL, compared = onceward.server_id() WHERE id = $1",
+                &[from],
+            )
+            .await?;
             if has_jobs {
-                client.execute_typed(super::jobs::PASS_ON, &[(from, Type::TEXT), (to, Type::TEXT)]).await?;
+                typed::execute(client, super::jobs::PASS_ON, &[from, to]).await?;
             }
             client.batch_execute("COMMIT").await?;
             Ok(Reassigned::Done { doubtful, held: held + claimed, free })

@@ -5,8 +5,9 @@
 //! statement timeout. Changing it would stop the agents of earlier releases. So this module does
 //! its work, and moves its cursor past the last group for the duration of the claim.
 
-use tokio_postgres::types::Type;
 use tokio_postgres::{Client, Error, SimpleQueryMessage};
+
+use super::typed;
 
 /// Takes the lock that serializes claims, and then selects the cursor if any row is aside. The cursor
 /// travels in hex, because an ordering key in SQL_ASCII may not be UTF-8.
@@ -47,17 +48,16 @@ pub(super) async fn bring_back_for<T>(
         return claim.await;
     };
 
-    let next: Option<String> = client
-        .query_typed_one(BRING_BACK, &[(&cursor, Type::TEXT)])
+    let next: Option<String> = typed::query_one(client, BRING_BACK, &[&cursor])
         .await?
         .try_get(0)?;
 
     let claimed = claim.await?;
-    client
-        .execute_typed(
-            "UPDATE onceward.server SET line = coalesce(convert_from(decode($1, 'hex'), getdatabaseencoding()), '')",
-            &[(&next, Type::TEXT)],
-        )
-        .await?;
+    typed::execute(
+        client,
+        "UPDATE onceward.server SET line = coalesce(convert_from(decode($1, 'hex'), getdatabaseencoding()), '')",
+        &[&next],
+    )
+    .await?;
     Ok(claimed)
 }

@@ -2,12 +2,11 @@
 //! cannot read. The row has no `deleted_ms`, so it never expires. The [`ListOwner`] is such a row too.
 
 use tokio_postgres::Row;
-use tokio_postgres::types::Type;
 
 use super::encoding::Lacking;
 use super::insert::commit_durably;
 use super::people::inbox_status;
-use super::{BEGIN, Server};
+use super::{BEGIN, Server, typed};
 use crate::model::lifecycle::Status;
 use crate::store::db::DbError;
 use crate::store::inbox::lists::batches::{Member, MemberQuery, RowFacts};
@@ -79,16 +78,7 @@ impl Server {
                 .filter(|(key, _)| lacking.spares(key))
                 .map(|(key, json)| (key, lacking.escape_in(json)))
                 .unzip();
-            let added = client
-                .execute_typed(
-                    DEFINE,
-                    &[
-                        (&keys, Type::TEXT_ARRAY),
-                        (&values, Type::TEXT_ARRAY),
-                        (&replaceable, Type::TEXT_ARRAY),
-                    ],
-                )
-                .await?;
+            let added = typed::execute(client, DEFINE, &[&keys, &values, &replaceable]).await?;
             commit_durably(client, added).await
         })
     }
@@ -113,14 +103,7 @@ impl Server {
         let end = format!("{};", query.batch_key);
 
         loop {
-            let rows = self.ask(
-                &sql,
-                &[
-                    (&after, Type::TEXT),
-                    (&end, Type::TEXT),
-                    (&query.with_payloads, Type::BOOL),
-                ],
-            )?;
+            let rows = self.ask(&sql, &[&after, &end, &query.with_payloads])?;
             let Some(last) = rows.last() else {
                 return Ok(());
             };
@@ -163,9 +146,7 @@ impl Server {
             let json = Lacking::among(client, [json.as_str()])
                 .await?
                 .escape_in(&json);
-            client
-                .execute_typed(STORE_OWNER, &[(&json, Type::TEXT)])
-                .await?;
+            typed::execute(client, STORE_OWNER, &[&json]).await?;
             Ok(owner)
         })
     }

@@ -20,11 +20,10 @@
 
 use std::collections::HashSet;
 
-use tokio_postgres::types::Type;
 use tokio_postgres::{Client, Error, Row};
 
-use super::BEGIN;
 use super::encoding::{storable, with_key, with_keys};
+use super::{BEGIN, typed};
 use crate::model::reason::{self, ReasonCode};
 use crate::store::inbox::{Record, reason_in_outbox};
 use crate::store::outbox::Compared;
@@ -140,16 +139,16 @@ impl Comparing<'_> {
 
         // A recent heartbeat from this same state directory does not indicate a copy. The process
         // that sent it has ended, because this process holds the directory's lock.
-        let registration = client
-            .query_typed_opt(
-                "SELECT seen_at IS NULL AS was_given_up, compared IS NOT DISTINCT FROM onceward.server_id() AS is_same_server,
-                        coalesce(run <> ALL ($2), false) AS is_copy,
-                        CASE WHEN seen_at > clock_timestamp() - interval '25 s' AND split_part(run, '/', 1) <> split_part($3, '/', 1)
-                             THEN (extract(epoch FROM seen_at) * 1000)::bigint END AS seen_elsewhere_ms
-                   FROM onceward.agent WHERE id = $1",
-                &[(self.agent, Type::TEXT), (&self.runs, Type::TEXT_ARRAY), (&self.runs.last(), Type::TEXT)],
-            )
-            .await?;
+        let registration = typed::query_opt(
+            client,
+            "SELECT seen_at IS NULL AS was_given_up, compared IS NOT DISTINCT FROM onceward.server_id() AS is_same_server,
+                    coalesce(run <> ALL ($2), false) AS is_copy,
+                    CASE WHEN seen_at > clock_timestamp() - interval '25 s' AND split_part(run, '/', 1) <> split_part($3, '/', 1)
+                         THEN (extract(epoch FROM seen_at) * 1000)::bigint END AS seen_elsewhere_ms
+               FROM onceward.agent WHERE id = $1",
+            &[self.agent, &self.runs, &self.runs.last()],
+        )
+        .await?;
         let mut was_reassigned = false;
         let mut is_same_server = false;
         if let Some(registration) = registration {
@@ -172,7 +171,7 @@ impl Comparing<'_> {
                 "UPDATE onceward.agent SET seen_at = clock_timestamp()
                   WHERE id = ANY ($1) AND seen_at IS NULL AND compared IS DISTINCT FROM onceward.server_id()",
             ] {
-                client.execute_typed(sql, &[(self.known_agents, Type::TEXT_ARRAY)]).await?;
+                typed::execute(client, sql, &[self.known_agents]).await?;
             }
         }
         self.join(client).await?;
@@ -221,18 +220,13 @@ impl Comparing<'_> {
              ON CONFLICT (id) DO UPDATE SET version = $2, told = greatest(onceward.agent.told, $3), run = $4"
         };
 
-        client
-            .execute_typed(
-                join,
-                &[
-                    (self.agent, Type::TEXT),
-                    (&self.version, Type::TEXT),
-                    (&self.cursor, Type::INT8),
-                    (&self.runs.last(), Type::TEXT),
-                ],
-            )
-            .await
-            .map(drop)
+        typed::execute(
+            client,
+            join,
+            &[self.agent, &self.version, &self.cursor, &self.runs.last()],
+        )
+        .await
+        .map(drop)
     }
 
     /// Writes this agent's inbox records to the outbox. If the agent is `registered` (not
@@ -272,38 +266,34 @@ impl Comparing<'_> {
                               claimed_by = $1, claimed_at_ms = coalesce(claimed_at_ms, onceward.now_ms()), is_aside = false
                          FROM matched WHERE row.id = matched.id AND matched.is_outdated)
                      SELECT message_id FROM matched";
-        let matched = client
-            .query_typed(
-                &with_keys(write, 2, &keys),
-                &[
-                    (self.agent, Type::TEXT),
-                    (&keys, Type::TEXT_ARRAY),
-                    (&ids, Type::TEXT_ARRAY),
-                    (&statuses, Type::TEXT_ARRAY),
-                    (&reasons, Type::TEXT_ARRAY),
-                    (&times, Type::INT8_ARRAY),
-                    (&registered, Type::BOOL),
-                    (&all_known, Type::BOOL),
-                ],
-            )
-            .await?;
+        let matched = typed::query(
+            client,
+            &with_keys(write, 2, &keys),
+            &[
+                self.agent,
+                &keys,
+                &ids,
+                &statuses,
+                &reasons,
+                &times,
+                &registered,
+                &all_known,
+            ],
+        )
+        .await?;
 
         if self.is_last {
             // The outbox says that this agent owns these rows, but the inbox has no record of them.
             // The agent gave them away in commits that the database has lost, so it ingests them as
             // ERROR.
             let reason = ReasonCode::Reassigned.with("the agent that owned it has no record of it");
-            client
-                .execute_typed(
-                    "UPDATE onceward.outbox SET status = 'PUBLISHING', reason = $3
-                      WHERE claimed_by = $1 AND status = 'PUBLISHED' AND message_id <> ALL ($2)",
-                    &[
-                        (self.agent, Type::TEXT),
-                        (&ids, Type::TEXT_ARRAY),
-                        (&reason, Type::TEXT),
-                    ],
-                )
-                .await?;
+            typed::execute(
+                client,
+                "UPDATE onceward.outbox SET status = 'PUBLISHING', reason = $3
+                  WHERE claimed_by = $1 AND status = 'PUBLISHED' AND message_id <> ALL ($2)",
+                &[self.agent, &ids, &reason],
+            )
+            .await?;
         }
 
         // Decide about each record whose row the first statement did not match.
@@ -335,15 +325,12 @@ impl Comparing<'_> {
 
     pub(super) async fn find(&self, client: &Client, mine: &Record) -> Result<Found, Error> {
         let is_taken = "SELECT coalesce(claimed_by <> $2, false) OR onceward.is_doubtful(row) FROM onceward.outbox AS row WHERE dedup_key = $1";
-        let row = client
-            .query_typed_opt(
-                &with_key(is_taken, &mine.message.dedup_key),
-                &[
-                    (&mine.message.dedup_key, Type::TEXT),
-                    (self.agent, Type::TEXT),
-                ],
-            )
-            .await?;
+        let row = typed::query_opt(
+            client,
+            &with_key(is_taken, &mine.message.dedup_key),
+            &[&mine.message.dedup_key, self.agent],
+        )
+        .await?;
         if let Some(row) = row {
             return Ok(if row.get(0) {
                 Found::OwnedByOther
@@ -353,12 +340,12 @@ impl Comparing<'_> {
         }
 
         let key = "SELECT FROM onceward.outbox_key WHERE dedup_key = $1";
-        let key = client
-            .query_typed_opt(
-                &with_key(key, &mine.message.dedup_key),
-                &[(&mine.message.dedup_key, Type::TEXT)],
-            )
-            .await?;
+        let key = typed::query_opt(
+            client,
+            &with_key(key, &mine.message.dedup_key),
+            &[&mine.message.dedup_key],
+        )
+        .await?;
         Ok(if key.is_some() {
             Found::KeyOnly
         } else {
@@ -378,9 +365,7 @@ impl Comparing<'_> {
         // Blocks while the application is inserting the same key again.
         let insert_key =
             "INSERT INTO onceward.outbox_key (dedup_key) VALUES ($1) ON CONFLICT DO NOTHING";
-        client
-            .execute_typed(&with_key(insert_key, key), &[(key, Type::TEXT)])
-            .await?;
+        typed::execute(client, &with_key(insert_key, key), &[key]).await?;
 
         // The application may have inserted the key again. Delete that row if it has the same
         // content. If its content differs, the next statement renames it to KEY#FINGERPRINT and
@@ -388,25 +373,18 @@ impl Comparing<'_> {
         let delete = "DELETE FROM onceward.outbox WHERE dedup_key = $1 AND status = 'PENDING'
                          AND (onceward.content(kind, recipient, payload) = onceward.content($2, $3, $4)
                               OR $1 || '#0:' || substr(onceward.content(kind, recipient, payload), 9) IN (SELECT dedup_key FROM onceward.outbox_key))";
-        client
-            .execute_typed(
-                &with_key(delete, key),
-                &[
-                    (key, Type::TEXT),
-                    (&message.kind, Type::TEXT),
-                    (&message.recipient, Type::TEXT),
-                    (&message.payload, Type::TEXT),
-                ],
-            )
-            .await?;
+        typed::execute(
+            client,
+            &with_key(delete, key),
+            &[key, &message.kind, &message.recipient, &message.payload],
+        )
+        .await?;
         let rename = "WITH another AS (
                         UPDATE onceward.outbox SET dedup_key = dedup_key || '#0:' || substr(onceward.content(kind, recipient, payload), 9),
                                                    reason = 'OTHER_CONTENT: its dedup_key stands for other content'
                          WHERE dedup_key = $1 AND status = 'PENDING' RETURNING dedup_key)
                       INSERT INTO onceward.outbox_key (dedup_key) SELECT dedup_key FROM another UNION ALL SELECT $1 ON CONFLICT DO NOTHING";
-        client
-            .execute_typed(&with_key(rename, key), &[(key, Type::TEXT)])
-            .await?;
+        typed::execute(client, &with_key(rename, key), &[key]).await?;
 
         // Inserts nothing if this agent has already claimed the row that the application inserted
         // again.
@@ -415,30 +393,30 @@ impl Comparing<'_> {
                                                   claimed_by, claimed_at_ms, ordering_key)
                       VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, onceward.now_ms(), $17)
                       ON CONFLICT (dedup_key) DO NOTHING";
-        client
-            .execute_typed(
-                &with_key(insert, key),
-                &[
-                    (key, Type::TEXT),
-                    (&message.kind, Type::TEXT),
-                    (&message.recipient, Type::TEXT),
-                    (&message.payload, Type::TEXT),
-                    (&id, Type::TEXT),
-                    (&class, Type::TEXT),
-                    (&message.destination.as_str(), Type::TEXT),
-                    (&i32::from(message.priority), Type::INT4),
-                    (&message.not_before_ms, Type::INT8),
-                    (&message.expires_at_ms, Type::INT8),
-                    (&message.traceparent, Type::TEXT),
-                    (&message.created_at_ms, Type::INT8),
-                    (&status, Type::TEXT),
-                    (&reason, Type::TEXT),
-                    (&mine.updated_at_ms, Type::INT8),
-                    (self.agent, Type::TEXT),
-                    (&message.ordering_key, Type::TEXT),
-                ],
-            )
-            .await?;
+        typed::execute(
+            client,
+            &with_key(insert, key),
+            &[
+                key,
+                &message.kind,
+                &message.recipient,
+                &message.payload,
+                &id,
+                &class,
+                &message.destination.as_str(),
+                &i32::from(message.priority),
+                &message.not_before_ms,
+                &message.expires_at_ms,
+                &message.traceparent,
+                &message.created_at_ms,
+                &status,
+                &reason,
+                &mine.updated_at_ms,
+                self.agent,
+                &message.ordering_key,
+            ],
+        )
+        .await?;
         Ok(())
     }
 }

@@ -2,8 +2,6 @@
 
 use std::time::{Duration, Instant};
 
-use tokio_postgres::types::Type;
-
 use super::encoding::with_keys;
 use super::{MESSAGE, Server, read, setup, shape};
 use crate::base::clock;
@@ -146,7 +144,7 @@ impl Server {
         );
         let sql = with_keys(&sql, 1, keys);
         self.run(async |client| {
-            let rows = super::server::statement(client, &sql, &[(&keys, Type::TEXT_ARRAY)]).await?;
+            let rows = super::server::statement(client, &sql, &[&keys]).await?;
             rows.iter().map(read).collect()
         })
     }

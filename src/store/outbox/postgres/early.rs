@@ -10,11 +10,10 @@
 use std::collections::HashSet;
 use std::time::{Duration, Instant};
 
-use tokio_postgres::types::Type;
 use tokio_postgres::{Client, Error};
 
 use super::encoding::{Bytes, as_bytes};
-use super::{MESSAGE, POLL, Server, read};
+use super::{MESSAGE, POLL, Server, read, typed};
 use crate::base::clock;
 use crate::store::db::DbError;
 use crate::store::inbox::rules::views::far_ahead;
@@ -64,7 +63,7 @@ pub(super) fn corrected_keys(
         as_bytes(&["key"]),
         is_early_correction()
     );
-    let rows = server.ask(&sql, &[(agent, Type::TEXT)])?;
+    let rows = server.ask(&sql, &[agent])?;
     Ok(rows
         .iter()
         .map(|row| row.get::<_, Bytes<'_>>(0).key())
@@ -107,7 +106,7 @@ impl EarlyRows {
                 is_early_correction(),
                 far_ahead("not_before_ms", "onceward.now_ms()")
             );
-            let row = server.ask(&sql, &[(agent, Type::TEXT)])?.remove(0);
+            let row = server.ask(&sql, &[agent])?.remove(0);
 
             self.found = row.get(1);
             self.next_search = Some(now + POLL);
@@ -166,6 +165,6 @@ async fn claim(client: &Client, agent: &String, chosen: &str) -> Result<Vec<Row>
         *MESSAGE
     );
 
-    let rows = client.query_typed(&sql, &[(agent, Type::TEXT)]).await?;
+    let rows = typed::query(client, &sql, &[agent]).await?;
     rows.iter().map(read).collect()
 }

@@ -1,12 +1,10 @@
 //! Finds and wipes one customer's rows in a shared outbox.
 
-use tokio_postgres::types::Type;
-
 use super::encoding::{Bytes, as_bytes, storable, with_keys};
 use super::insert::commit_durably;
 use super::people::SharedRow;
 use super::requests::has_table;
-use super::{BEGIN, Server};
+use super::{BEGIN, Server, typed};
 use crate::model::reason::ReasonCode;
 use crate::model::recipient::RecipientSearch;
 use crate::store::db::DbError;
@@ -31,11 +29,7 @@ impl Server {
         this: &str,
     ) -> Result<Vec<SharedRow>, DbError> {
         let text = "CASE WHEN recipient = '' AND payload LIKE 'content:%' THEN ordering_key ELSE recipient END";
-        let mut rows = self.rows(
-            &may_match(text, "$1"),
-            &[(&customer.needle(), Type::TEXT)],
-            this,
-        )?;
+        let mut rows = self.rows(&may_match(text, "$1"), &[&customer.needle()], this)?;
 
         rows.retain(|row| {
             let Record { message, wiped, .. } = &row.record;
@@ -68,15 +62,13 @@ impl Server {
             }
 
             client.batch_execute(BEGIN).await?;
-            let rows = client
-                .query_typed(&with_keys(&insert, 1, keys), &[(&keys, Type::TEXT_ARRAY)])
-                .await?;
-            client
-                .execute_typed(
-                    &with_keys(REFUSE_OTHERS, 1, keys),
-                    &[(&keys, Type::TEXT_ARRAY), (&reason, Type::TEXT)],
-                )
-                .await?;
+            let rows = typed::query(client, &with_keys(&insert, 1, keys), &[&keys]).await?;
+            typed::execute(
+                client,
+                &with_keys(REFUSE_OTHERS, 1, keys),
+                &[&keys, &reason],
+            )
+            .await?;
             client.batch_execute("COMMIT").await?;
 
             Ok(rows
@@ -101,18 +93,12 @@ impl Server {
             let id = record.message.message_id.as_str();
             let status = record.status.as_str();
             let reason = storable(client, [reason]).await?.remove(0);
-            client
-                .execute_typed(
-                    sql,
-                    &[
-                        (&id, Type::TEXT),
-                        (&this, Type::TEXT),
-                        (&status, Type::TEXT),
-                        (&reason, Type::TEXT),
-                        (&record.updated_at_ms, Type::INT8),
-                    ],
-                )
-                .await?;
+            typed::execute(
+                client,
+                sql,
+                &[&id, &this, &status, &reason, &record.updated_at_ms],
+            )
+            .await?;
             Ok(())
         })
     }
@@ -136,22 +122,14 @@ impl Server {
 
         self.run(async |client| {
             client.batch_execute(BEGIN).await?;
-            client
-                .execute_typed(
-                    &with_keys(&cancel, 1, &keys),
-                    &[
-                        (&keys, Type::TEXT_ARRAY),
-                        (&recipients, Type::TEXT_ARRAY),
-                        (&cancel_reason(), Type::TEXT),
-                    ],
-                )
-                .await?;
-            let wiped = client
-                .execute_typed(
-                    &with_keys(&wipe, 1, &keys),
-                    &[(&keys, Type::TEXT_ARRAY), (&recipients, Type::TEXT_ARRAY)],
-                )
-                .await?;
+            typed::execute(
+                client,
+                &with_keys(&cancel, 1, &keys),
+                &[&keys, &recipients, &cancel_reason()],
+            )
+            .await?;
+            let wiped =
+                typed::execute(client, &with_keys(&wipe, 1, &keys), &[&keys, &recipients]).await?;
             commit_durably(client, wiped).await
         })
     }

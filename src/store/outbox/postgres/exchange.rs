@@ -1,10 +1,8 @@
 //! The relay's transaction: it publishes ingested rows, writes statuses back and claims new rows.
 
-use tokio_postgres::types::Type;
-
 use super::early::EarlyRows;
 use super::encoding::{storable, with_keys};
-use super::{BEGIN, IS_KNOWN, MESSAGE, PostgresOutbox, aside, patterns, read};
+use super::{BEGIN, IS_KNOWN, MESSAGE, PostgresOutbox, aside, patterns, read, typed};
 use crate::model::message::MessageId;
 use crate::model::reason::markers;
 use crate::store::db::DbError;
@@ -37,14 +35,14 @@ impl PostgresOutbox {
         let committed = self.server.run(async |client| {
             client.batch_execute(BEGIN).await?;
             // This heartbeat also locks the agent's row, which blocks `source reassign`.
-            let known = client
-                .execute_typed(
-                    &format!(
-                        "UPDATE onceward.agent SET seen_at = clock_timestamp(), beats = beats + 1 WHERE id = $1 AND {IS_KNOWN}"
-                    ),
-                    &[(agent, Type::TEXT), (run, Type::TEXT)],
-                )
-                .await?;
+            let known = typed::execute(
+                client,
+                &format!(
+                    "UPDATE onceward.agent SET seen_at = clock_timestamp(), beats = beats + 1 WHERE id = $1 AND {IS_KNOWN}"
+                ),
+                &[agent, run],
+            )
+            .await?;
             if known == 0 || mark_published(client, agent, taken).await? != taken.len() as u64 {
                 client.batch_execute("ROLLBACK").await?;
                 return Ok(None);
@@ -95,23 +93,21 @@ async fn mark_published(
         .collect();
 
     // Only a PENDING row can be deleted together with its key.
-    let marked = client
-        .query_typed_one(
-            "WITH marked AS (
-               UPDATE onceward.outbox AS row SET message_id = taken.message_id, updated_at_ms = onceward.now_ms(),
-                      status = CASE WHEN reason = $4 AND row.message_id <> taken.message_id THEN 'PENDING' ELSE 'PUBLISHED' END
-                 FROM unnest($2, $3) AS taken (id, message_id)
-                WHERE row.id = taken.id AND row.status = 'PUBLISHING' AND row.claimed_by = $1 RETURNING row.id, status)
-             SELECT count(*), array_agg(id) FILTER (WHERE status = 'PENDING') AS repeats FROM marked",
-            &[(agent, Type::TEXT), (&rows, Type::INT8_ARRAY), (&ids, Type::TEXT_ARRAY), (&markers::REPEAT, Type::TEXT)],
-        )
-        .await?;
+    let marked = typed::query_one(
+        client,
+        "WITH marked AS (
+           UPDATE onceward.outbox AS row SET message_id = taken.message_id, updated_at_ms = onceward.now_ms(),
+                  status = CASE WHEN reason = $4 AND row.message_id <> taken.message_id THEN 'PENDING' ELSE 'PUBLISHED' END
+             FROM unnest($2, $3) AS taken (id, message_id)
+            WHERE row.id = taken.id AND row.status = 'PUBLISHING' AND row.claimed_by = $1 RETURNING row.id, status)
+         SELECT count(*), array_agg(id) FILTER (WHERE status = 'PENDING') AS repeats FROM marked",
+        &[agent, &rows, &ids, &markers::REPEAT],
+    )
+    .await?;
 
     if let Some(repeats) = marked.try_get::<_, Option<Vec<i64>>>("repeats")? {
         let delete = "DELETE FROM onceward.outbox WHERE id = ANY ($1)";
-        client
-            .execute_typed(delete, &[(&repeats, Type::INT8_ARRAY)])
-            .await?;
+        typed::execute(client, delete, &[&repeats]).await?;
     }
     Ok(marked.try_get::<_, i64>("count")?.unsigned_abs())
 }
@@ -159,19 +155,12 @@ async fn write_changes(
                      FROM mine WHERE row.id = mine.id AND row.id IN (TABLE free)
                       AND (row.status, row.reason, row.updated_at_ms) IS DISTINCT FROM (mine.status, mine.reason, mine.at_ms))
                  SELECT message_id FROM mine WHERE id NOT IN (TABLE free)";
-    let locked = client
-        .query_typed(
-            &with_keys(write, 2, &keys),
-            &[
-                (agent, Type::TEXT),
-                (&keys, Type::TEXT_ARRAY),
-                (&ids, Type::TEXT_ARRAY),
-                (&statuses, Type::TEXT_ARRAY),
-                (&reasons, Type::TEXT_ARRAY),
-                (&times, Type::INT8_ARRAY),
-            ],
-        )
-        .await?;
+    let locked = typed::query(
+        client,
+        &with_keys(write, 2, &keys),
+        &[agent, &keys, &ids, &statuses, &reasons, &times],
+    )
+    .await?;
     let locked: Vec<MessageId> = locked
         .iter()
         .map(|row| MessageId::new(row.get::<_, String>(0)))
@@ -185,12 +174,12 @@ async fn write_changes(
         .map(|change| change.change)
         .min();
     let stored_cursor = first_locked.map_or(cursor, |first| first - 1);
-    client
-        .execute_typed(
-            "UPDATE onceward.agent SET told = greatest(told, $2) WHERE id = $1",
-            &[(agent, Type::TEXT), (&stored_cursor, Type::INT8)],
-        )
-        .await?;
+    typed::execute(
+        client,
+        "UPDATE onceward.agent SET told = greatest(told, $2) WHERE id = $1",
+        &[agent, &stored_cursor],
+    )
+    .await?;
 
     // Wipe the rows of the messages that the inbox has wiped.
     let wiped = rows
@@ -203,20 +192,17 @@ async fn write_changes(
         let wipe = "UPDATE onceward.outbox SET recipient = '', payload = onceward.content(kind, recipient, payload), ordering_key = NULL
                      WHERE (dedup_key, message_id) IN (SELECT * FROM unnest($2, $3)) AND claimed_by = $1
                        AND status <> 'PUBLISHING' AND status <> 'PUBLISHED' AND message_id <> ALL ($4)";
-        client
-            .execute_typed(
-                &with_keys(wipe, 2, &keys),
-                &[
-                    (agent, Type::TEXT),
-                    (&keys, Type::TEXT_ARRAY),
-                    (&ids, Type::TEXT_ARRAY),
-                    (
-                        &locked.iter().map(MessageId::as_str).collect::<Vec<_>>(),
-                        Type::TEXT_ARRAY,
-                    ),
-                ],
-            )
-            .await?;
+        typed::execute(
+            client,
+            &with_keys(wipe, 2, &keys),
+            &[
+                agent,
+                &keys,
+                &ids,
+                &locked.iter().map(MessageId::as_str).collect::<Vec<_>>(),
+            ],
+        )
+        .await?;
     }
 
     Ok(locked)
@@ -230,22 +216,22 @@ async fn claim(
     early: &EarlyRows,
 ) -> Result<Vec<Row>, tokio_postgres::Error> {
     let (kinds, destinations) = patterns(wanted.routes);
-    let rows = client
-        .query_typed(
-            &format!(
-                "SELECT {} FROM onceward.claim($1, $2, $3, $4, $5, $6)",
-                *MESSAGE
-            ),
-            &[
-                (agent, Type::TEXT),
-                (&i64::from(wanted.most), Type::INT8),
-                (&wanted.advertising, Type::BOOL),
-                (&kinds, Type::TEXT_ARRAY),
-                (&destinations, Type::TEXT_ARRAY),
-                (&wanted.busy, Type::TEXT_ARRAY),
-            ],
-        )
-        .await?;
+    let rows = typed::query(
+        client,
+        &format!(
+            "SELECT {} FROM onceward.claim($1, $2, $3, $4, $5, $6)",
+            *MESSAGE
+        ),
+        &[
+            agent,
+            &i64::from(wanted.most),
+            &wanted.advertising,
+            &kinds,
+            &destinations,
+            &wanted.busy,
+        ],
+    )
+    .await?;
     let mut rows: Vec<Row> = rows.iter().map(read).collect::<Result<_, _>>()?;
 
     // Only a full claim leaves a backlog behind. A larger one repeats claims that are not ingested
@@ -286,19 +272,19 @@ async fn claim_close_deadlines(
         *MESSAGE
     );
 
-    let rows = client
-        .query_typed(
-            &sql,
-            &[
-                (agent, Type::TEXT),
-                (&i64::from(wanted.most), Type::INT8),
-                (&wanted.advertising, Type::BOOL),
-                (&kinds, Type::TEXT_ARRAY),
-                (&destinations, Type::TEXT_ARRAY),
-                (&wanted.busy, Type::TEXT_ARRAY),
-                (&priority, Type::INT8),
-            ],
-        )
-        .await?;
+    let rows = typed::query(
+        client,
+        &sql,
+        &[
+            agent,
+            &i64::from(wanted.most),
+            &wanted.advertising,
+            &kinds,
+            &destinations,
+            &wanted.busy,
+            &priority,
+        ],
+    )
+    .await?;
     rows.iter().map(read).collect()
 }

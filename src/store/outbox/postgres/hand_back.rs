@@ -15,11 +15,11 @@
 
 use std::time::Duration;
 
-use tokio_postgres::types::{ToSql, Type};
 use tokio_postgres::{Client, Error};
 
 use super::compare::{Comparing, Found};
 use super::encoding::{storable, with_keys};
+use super::typed::{self, Values};
 use super::{BEGIN, IS_KNOWN, PostgresOutbox};
 use crate::config::Settings;
 use crate::model::lifecycle::Status;
@@ -90,12 +90,10 @@ impl SharedOutbox for PostgresOutbox {
             client
                 .batch_execute(&format!("{BEGIN}; SELECT FROM onceward.server FOR UPDATE"))
                 .await?;
-            let expired = client
-                .execute_typed(&expire, &[(agent, Type::TEXT), (run, Type::TEXT)])
-                .await?;
+            let expired = typed::execute(client, &expire, &[agent, run]).await?;
             if expired == 1 {
                 for sql in PASS_ON {
-                    client.execute_typed(sql, &[(agent, Type::TEXT)]).await?;
+                    typed::execute(client, sql, &[agent]).await?;
                 }
             }
             client.batch_execute("COMMIT").await
@@ -185,16 +183,7 @@ impl Comparing<'_> {
 
         let sql = "SELECT my.id FROM unnest($1, $2, $3) AS my (id, message_id, not_before_ms) JOIN onceward.outbox AS row USING (message_id)
                     WHERE status IN ('PENDING', 'PUBLISHING') AND (reason IS NOT NULL OR updated_at_ms IS NOT NULL AND row.not_before_ms > my.not_before_ms)";
-        let found = client
-            .query_typed(
-                sql,
-                &[
-                    (&rows, Type::INT8_ARRAY),
-                    (&ids, Type::TEXT_ARRAY),
-                    (&times, Type::INT8_ARRAY),
-                ],
-            )
-            .await?;
+        let found = typed::query(client, sql, &[&rows, &ids, &times]).await?;
         found.iter().map(|row| row.try_get("id")).collect()
     }
 
@@ -216,17 +205,10 @@ impl Comparing<'_> {
         )
         .await?;
         let times: Vec<_> = messages().map(|message| message.not_before_ms).collect();
-        let values: [(&(dyn ToSql + Sync), Type); 5] = [
-            (self.agent, Type::TEXT),
-            (&keys, Type::TEXT_ARRAY),
-            (&ids, Type::TEXT_ARRAY),
-            (&holds, Type::TEXT_ARRAY),
-            (&times, Type::INT8_ARRAY),
-        ];
+        let values: Values<'_> = &[self.agent, &keys, &ids, &holds, &times];
 
         let sql = format!("UPDATE onceward.outbox AS row SET {change}");
-        client
-            .execute_typed(&with_keys(&sql, 2, &keys), &values)
+        typed::execute(client, &with_keys(&sql, 2, &keys), values)
             .await
             .map(drop)
     }

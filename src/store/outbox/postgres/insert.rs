@@ -2,9 +2,8 @@
 
 use tokio_postgres::Client;
 use tokio_postgres::error::SqlState;
-use tokio_postgres::types::Type;
 
-use super::{BEGIN, Server};
+use super::{BEGIN, Server, typed};
 use crate::store::db::DbError;
 
 const INSERT: &str = "
@@ -64,7 +63,7 @@ impl Server {
         let json = format!("[{}]", rows.join(","));
         let refused = self.run(async |client| {
             client.batch_execute(BEGIN).await?;
-            match client.execute_typed(INSERT, &[(&json, Type::TEXT)]).await {
+            match typed::execute(client, INSERT, &[&json]).await {
                 Ok(inserted) => commit_durably(client, inserted).await.map(|()| None),
                 Err(error) => {
                     let reason = refusal(&error).ok_or(error)?;

@@ -6,10 +6,9 @@
 //! `source reassign` passes a lost agent's rows on to another. A space after the opening brace marks those.
 
 use serde::{Deserialize, Serialize};
-use tokio_postgres::types::Type;
 
-use super::Server;
 use super::encoding::Lacking;
+use super::{Server, typed};
 use crate::policy::consent::OptOut;
 use crate::store::db::DbError;
 use crate::store::inbox::jobs::shared::SharedJob;
@@ -46,7 +45,7 @@ pub(super) fn publish_jobs(
 ) -> Result<bool, DbError> {
     if !server.has_table("pause_confirmation")? {
         let others = "SELECT FROM onceward.agent WHERE id <> $1 AND seen_at IS NOT NULL";
-        if jobs.is_empty() || server.ask(others, &[(&this, Type::TEXT)])?.is_empty() {
+        if jobs.is_empty() || server.ask(others, &[&this])?.is_empty() {
             return Ok(false);
         }
         return Err(server.error(
@@ -85,15 +84,9 @@ pub(super) fn publish_jobs(
         let lacking = Lacking::among(client, names.iter().map(String::as_str)).await?;
         let names = Vec::from_iter(names.iter().map(|name| lacking.escape_in(name)));
 
-        client
-            .execute_typed(DELETE, &[(&replaced, Type::TEXT_ARRAY)])
-            .await?;
-        client
-            .execute_typed(delete_own, &[(&this, Type::TEXT)])
-            .await?;
-        client
-            .execute_typed(insert, &[(&this, Type::TEXT), (&names, Type::TEXT_ARRAY)])
-            .await?;
+        typed::execute(client, DELETE, &[&replaced]).await?;
+        typed::execute(client, delete_own, &[&this]).await?;
+        typed::execute(client, insert, &[&this, &names]).await?;
         Ok(true)
     })
 }
@@ -111,9 +104,7 @@ pub(super) fn retire_job(server: &mut Server, this: &str, name: &str) -> Result<
         .filter(|(_, job)| job.name == name);
     let keys = Vec::from_iter(retired.map(|(key, _)| key));
     server.transaction(async |client| {
-        client
-            .execute_typed(DELETE, &[(&keys, Type::TEXT_ARRAY)])
-            .await?;
+        typed::execute(client, DELETE, &[&keys]).await?;
         Ok(())
     })
 }
@@ -141,7 +132,7 @@ fn rows(server: &mut Server, this: &str) -> Result<Vec<(String, SharedJob)>, DbE
         };
         Some((key, job))
     };
-    let rows = server.query(sql, &[(&this, Type::TEXT)])?;
+    let rows = server.query(sql, &[&this])?;
     Ok(rows
         .iter()
         .filter_map(|row| read(row.get("agent")))

@@ -1,10 +1,8 @@
 //! Adds the keys of another source to a shared outbox, as if their rows had been sent and deleted
 //! there.
 
-use tokio_postgres::types::Type;
-
 use super::insert::commit_durably;
-use super::{BEGIN, Server};
+use super::{BEGIN, Server, typed};
 use crate::store::db::DbError;
 use crate::store::inbox::{MAY_BE_SENT, Record};
 use crate::store::outbox::shared::ImportCounts;
@@ -51,25 +49,18 @@ impl Server {
 
         self.run(async |client| {
             client.batch_execute(BEGIN).await?;
-            let events = [&keys, &kinds, &recipients, &payloads]
-                .map(|column| (column as _, Type::TEXT_ARRAY));
             counts.total += records.len() as u64;
-            let added = client.execute_typed(INSERT_KEYS, &events).await?;
+            let added = typed::execute(
+                client,
+                INSERT_KEYS,
+                &[&keys, &kinds, &recipients, &payloads],
+            )
+            .await?;
             counts.added += added;
 
-            counts.held += client
-                .execute_typed(
-                    HOLD_REPEATS,
-                    &[(&keys, Type::TEXT_ARRAY), (&reason, Type::TEXT)],
-                )
-                .await?;
+            counts.held += typed::execute(client, HOLD_REPEATS, &[&keys, &reason]).await?;
 
-            let claimed = client
-                .query_typed_one(
-                    COUNT_CLAIMED,
-                    &[(&keys, Type::TEXT_ARRAY), (&ids, Type::TEXT_ARRAY)],
-                )
-                .await?;
+            let claimed = typed::query_one(client, COUNT_CLAIMED, &[&keys, &ids]).await?;
             counts.claimed += claimed.try_get::<_, i64>(0)?.unsigned_abs();
 
             commit_durably(client, added).await

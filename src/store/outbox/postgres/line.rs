@@ -3,8 +3,6 @@
 
 use std::time::{Duration, Instant};
 
-use tokio_postgres::types::Type;
-
 use super::Server;
 use super::encoding::{Bytes, as_bytes};
 use crate::base::clock::{self, DAY_MS};
@@ -54,7 +52,7 @@ fn search(server: &mut Server, patience_ms: i64) -> Result<Option<String>, DbErr
           WHERE reason IS NULL AND not_before_ms > (TABLE now) AND (due_ms < (TABLE now) - $1 OR not_before_ms - {DAY_MS} > due_ms)
           ORDER BY id DESC LIMIT 1"
     );
-    let Some(row) = server.ask(&sql, &[(&patience_ms, Type::INT8)])?.pop() else {
+    let Some(row) = server.ask(&sql, &[&patience_ms])?.pop() else {
         return Ok(None);
     };
 

@@ -2,8 +2,7 @@
 
 use std::time::Duration;
 
-use tokio_postgres::types::Type;
-
+use super::typed::Values;
 use super::{PostgresOutbox, opt_outs};
 use crate::base::clock;
 use crate::base::text::shell;
@@ -26,13 +25,9 @@ const CLOCK_SKEW_MAX_MS: i64 = 300_000;
 impl PostgresOutbox {
     pub(super) fn heartbeat(&mut self) -> Result<Look, DbError> {
         let began = clock::mono();
-        let me = [
-            (&self.agent as _, Type::TEXT),
-            (&self.run as _, Type::TEXT),
-            (&self.beats as _, Type::INT8),
-        ];
+        let me: Values<'_> = &[&self.agent, &self.run, &self.beats];
         let sql = "SELECT * FROM onceward.look($1, $2, $3)";
-        let row = self.server.query(sql, &me)?.remove(0);
+        let row = self.server.query(sql, me)?.remove(0);
         if row.get::<_, Option<bool>>("is_new").is_none() {
             // The next round then reports the drift.
             self.server.last_comparison = None;

@@ -51,6 +51,7 @@ mod setup;
 mod shape;
 mod store;
 mod test_system;
+mod typed;
 
 use std::path::PathBuf;
 use std::time::{Duration, Instant};

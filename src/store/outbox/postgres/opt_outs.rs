@@ -2,10 +2,10 @@
 //! before it sends from the outbox.
 
 use tokio_postgres::error::SqlState;
-use tokio_postgres::types::Type;
 use tokio_postgres::{Client, Error, Row};
 
 use super::encoding::{Bytes, Lacking, as_bytes, storable};
+use super::typed::{self, Parameter};
 use super::{BEGIN, Server, setup};
 use crate::model::recipient::{self, Region};
 use crate::policy::consent::OptOut;
@@ -28,20 +28,20 @@ impl Server {
             let recipients = spellings(client, recipients, region).await?;
             let note = storable(client, [note]).await?.remove(0);
 
-            client
-                .execute_typed(
-                    "INSERT INTO onceward.suppress (recipient, destination, channel, class, note, opt_in)
-                     SELECT recipient, $2, $3, $4, $5, $6 FROM unnest($1) AS recipient WHERE recipient IS NOT NULL",
-                    &[
-                        (&recipients, Type::TEXT_ARRAY),
-                        (&covers.destination, Type::TEXT),
-                        (&covers.channel, Type::TEXT),
-                        (&covers.class, Type::TEXT),
-                        (&note, Type::TEXT),
-                        (&opt_in, Type::BOOL),
-                    ],
-                )
-                .await?;
+            typed::execute(
+                client,
+                "INSERT INTO onceward.suppress (recipient, destination, channel, class, note, opt_in)
+                 SELECT recipient, $2, $3, $4, $5, $6 FROM unnest($1) AS recipient WHERE recipient IS NOT NULL",
+                &[
+                    &recipients,
+                    &covers.destination,
+                    &covers.channel,
+                    &covers.class,
+                    &note,
+                    &opt_in,
+                ],
+            )
+            .await?;
             Ok(client.query_typed_one("SELECT onceward.now_ms()", &[]).await?.get(0))
         })
     }
@@ -95,7 +95,7 @@ pub(super) fn opt_outs_after(
         let sql = format!(
             "SELECT id, class, opt_in, at_ms, {texts}, {note} FROM onceward.suppress WHERE id > $1 ORDER BY id LIMIT 10000"
         );
-        server.ask(&sql, &[(&position, Type::INT8)])
+        server.ask(&sql, &[&position])
     };
     let rows = match select(&as_bytes(&["note"])) {
         // A note has a character without Unicode. Only the names of the encodings are not translated.
@@ -159,9 +159,7 @@ pub(super) async fn opt_out_recipient(
         OptOutRow::new(&recipient, scope, Some("reported by the vendor"), i64::MAX)
     };
 
-    let found = client
-        .query_typed(sql, &[(&message_id, Type::TEXT)])
-        .await?;
+    let found = typed::query(client, sql, &[&message_id]).await?;
     insert(
         client,
         &found.iter().map(opt_out).collect::<Vec<_>>(),
@@ -209,12 +207,9 @@ async fn insert(client: &Client, rows: &[OptOutRow], region: Region) -> Result<(
     texts.push(storable(client, rows.iter().map(|row| row.note.as_deref())).await?);
     let times: Vec<i64> = rows.iter().map(|row| row.at_ms).collect();
 
-    let mut values: Vec<_> = texts
-        .iter()
-        .map(|column| (column as _, Type::TEXT_ARRAY))
-        .collect();
-    values.push((&times as _, Type::INT8_ARRAY));
-    client.execute_typed(sql, &values).await.map(drop)
+    let mut values = Vec::from_iter(texts.iter().map(|column| column as &dyn Parameter));
+    values.push(&times);
+    typed::execute(client, sql, &values).await.map(drop)
 }
 
 fn read(row: &Row) -> Result<OptOutChange, Error> {

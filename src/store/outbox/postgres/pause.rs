@@ -1,10 +1,9 @@
 //! The tables `onceward.pause` and `onceward.pause_confirmation`.
 
-use tokio_postgres::types::Type;
 use tokio_postgres::{Client, Error, Row};
 
 use super::encoding::storable;
-use super::{BEGIN, Server};
+use super::{BEGIN, Server, typed};
 use crate::base::clock;
 use crate::store::db::DbError;
 use crate::store::inbox::shared::pauses::PauseOrder;
@@ -46,7 +45,7 @@ pub(super) fn pause_orders(
                       NOT EXISTS (SELECT FROM onceward.pause_confirmation WHERE agent = $1 AND revision >= pause.revision) AS is_unconfirmed
                  FROM onceward.pause ORDER BY revision";
     let before_ms = clock::wall_ms();
-    let rows = server.query(sql, &[(&this, Type::TEXT)])?;
+    let rows = server.query(sql, &[&this])?;
     let after_ms = clock::wall_ms();
 
     // The database read its clock between `before_ms` and `after_ms`. Use the smallest clock offset
@@ -82,7 +81,7 @@ pub(super) fn confirm_pauses(
         }
 
         let confirm = "INSERT INTO onceward.pause_confirmation VALUES ($1, $2) ON CONFLICT (agent) DO UPDATE SET revision = $2";
-        client.execute_typed(confirm, &[(&this, Type::TEXT), (&revision, Type::INT8)]).await?;
+        typed::execute(client, confirm, &[&this, &revision]).await?;
         client.batch_execute("COMMIT").await
     })
 }
@@ -94,7 +93,7 @@ pub(super) fn unconfirmed_agents(
     let sql =
         "SELECT id FROM onceward.agent AS registered LEFT JOIN onceward.pause_confirmation ON agent = id
                 WHERE seen_at IS NOT NULL AND coalesce(revision, 0) < $1 ORDER BY id";
-    let rows = server.ask(sql, &[(&revision, Type::INT8)])?;
+    let rows = server.ask(sql, &[&revision])?;
     Ok(rows.iter().map(|row| row.get("id")).collect())
 }
 
@@ -103,18 +102,18 @@ async fn store(client: &Client, order: &PauseOrder) -> Result<u64, Error> {
     let sql = "INSERT INTO onceward.pause AS old (destination, revision, is_paused, who, note) VALUES ($1, $2, $3, $4, $5)
                ON CONFLICT (destination) DO UPDATE SET revision = $2, is_paused = $3, who = $4, note = $5 WHERE old.revision < $2";
     let texts = storable(client, [Some(order.who.as_str()), order.note.as_deref()]).await?;
-    client
-        .execute_typed(
-            sql,
-            &[
-                (&order.destination, Type::TEXT),
-                (&order.revision, Type::INT8),
-                (&order.is_paused, Type::BOOL),
-                (&texts[0], Type::TEXT),
-                (&texts[1], Type::TEXT),
-            ],
-        )
-        .await
+    typed::execute(
+        client,
+        sql,
+        &[
+            &order.destination,
+            &order.revision,
+            &order.is_paused,
+            &texts[0],
+            &texts[1],
+        ],
+    )
+    .await
 }
 
 fn read(row: &Row) -> Result<PauseOrder, Error> {

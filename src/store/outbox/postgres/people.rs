@@ -1,10 +1,9 @@
 //! Operator queries and actions on a shared outbox.
 
-use tokio_postgres::types::{ToSql, Type};
-
 use super::encoding::{Bytes, as_bytes, storable, with_keys};
 use super::erase::may_match;
 use super::row::text;
+use super::typed::{self, Values};
 use super::{BEGIN, MESSAGE, Server, like, patterns, read};
 use crate::config::Route;
 use crate::model::lifecycle::Status;
@@ -57,7 +56,7 @@ impl Server {
                       AND (row.kind, row.destination, row.class, row.priority) = (kind.kind, kind.destination, kind.class, kind.priority)
                     ORDER BY coalesce(not_before_ms, 0), id LIMIT $1) AS row
                  UNION ALL (SELECT coalesce(not_before_ms, created_at_ms, 0) FROM onceward.outbox WHERE is_aside LIMIT $1)) AS row",
-            &[(&i64::from(limit), Type::INT8)],
+            &[&i64::from(limit)],
         )?;
 
         let count = |row: &tokio_postgres::Row, column: &str| row.get::<_, i64>(column) as u32;
@@ -85,10 +84,7 @@ impl Server {
         let sql = format!(
             "SELECT {key} FROM onceward.outbox WHERE claimed_by = $1 AND status = 'PUBLISHING' LIMIT $2"
         );
-        let rows = self.ask(
-            &sql,
-            &[(&this, Type::TEXT), (&i64::from(limit), Type::INT8)],
-        )?;
+        let rows = self.ask(&sql, &[&this, &i64::from(limit)])?;
         Ok(rows
             .iter()
             .map(|row| row.get::<_, Bytes<'_>>(0).key())
@@ -98,17 +94,13 @@ impl Server {
     /// The message with this id or key.
     pub fn find(&mut self, name: &str, this: &str) -> Result<Option<SharedRow>, DbError> {
         let sql = "message_id = $1 OR dedup_key = $1 ORDER BY message_id = $1 DESC LIMIT 1";
-        Ok(self.rows(sql, &[(&name, Type::TEXT)], this)?.pop())
+        Ok(self.rows(sql, &[&name], this)?.pop())
     }
 
     /// The unclaimed messages with these ids or keys.
     pub fn free(&mut self, names: &[String], this: &str) -> Result<Vec<SharedRow>, DbError> {
         let sql = format!("{FREE} AND (message_id = ANY ($2) OR dedup_key = ANY ($2))");
-        self.rows(
-            &with_keys(&sql, 2, names),
-            &[(&this, Type::TEXT), (&names, Type::TEXT_ARRAY)],
-            this,
-        )
+        self.rows(&with_keys(&sql, 2, names), &[&this, &names], this)
     }
 
     pub(crate) fn search_page(
@@ -160,25 +152,25 @@ impl Server {
              AND (greatest(created_at_ms, not_before_ms) < $16 OR greatest(created_at_ms, not_before_ms) >= $17) IS NOT TRUE
              AND NOT $18 AND NOT ($19 AND dedup_key LIKE 'batch:%:%') ORDER BY {order} LIMIT $9"),
             &[
-                (&this, Type::TEXT),
-                (&tail, Type::TEXT),
-                (&needle, Type::TEXT),
-                (&key, Type::TEXT),
-                (&format!("{key}{other}"), Type::TEXT),
-                (&kind, Type::TEXT),
-                (&filter.since_ms.unwrap_or(0), Type::INT8),
-                (&states, Type::TEXT_ARRAY),
-                (&sql_limit, Type::INT8),
-                (&filter.undelivered, Type::BOOL),
-                (&filter.destination.as_deref().unwrap_or_default(), Type::TEXT),
-                (&kinds, Type::TEXT_ARRAY),
-                (&destinations, Type::TEXT_ARRAY),
-                (&before, Type::INT8),
-                (&filter.meant_before_ms, Type::INT8),
-                (&filter.from_ms.unwrap_or(i64::MIN), Type::INT8),
-                (&filter.until_ms.unwrap_or(i64::MAX), Type::INT8),
-                (&filter.delivered, Type::BOOL),
-                (&filter.no_lists, Type::BOOL),
+                &this,
+                &tail,
+                &needle,
+                &key,
+                &format!("{key}{other}"),
+                &kind,
+                &filter.since_ms.unwrap_or(0),
+                &states,
+                &sql_limit,
+                &filter.undelivered,
+                &filter.destination.as_deref().unwrap_or_default(),
+                &kinds,
+                &destinations,
+                &before,
+                &filter.meant_before_ms,
+                &filter.from_ms.unwrap_or(i64::MIN),
+                &filter.until_ms.unwrap_or(i64::MAX),
+                &filter.delivered,
+                &filter.no_lists,
             ],
             this,
         )?;
@@ -204,20 +196,20 @@ impl Server {
         self.run(async |client| {
             client.batch_execute(&format!("{BEGIN}; SELECT FROM onceward.server FOR UPDATE")).await?;
             let reason = storable(client, [Some(reason)]).await?.remove(0);
-            let rows = client
-                .query_typed(
-                    "WITH fetched AS (
-                       UPDATE onceward.outbox SET status = 'PUBLISHING', reason = coalesce(reason, $3), claimed_by = $2,
-                                                  claimed_at_ms = onceward.now_ms(), is_aside = false
-                        WHERE id IN (SELECT id FROM onceward.outbox WHERE message_id = ANY ($1) AND status = 'PENDING' FOR UPDATE SKIP LOCKED)
-                          AND onceward.all_known()
-                          AND EXISTS (SELECT FROM onceward.agent WHERE id = $2 AND seen_at > clock_timestamp() - interval '25 s')
-                       RETURNING message_id)
-                     SELECT message_id FROM fetched UNION ALL
-                     SELECT message_id FROM onceward.outbox WHERE message_id = ANY ($1) AND status = 'PUBLISHING' AND claimed_by = $2",
-                    &[(&ids, Type::TEXT_ARRAY), (&this, Type::TEXT), (&reason, Type::TEXT)],
-                )
-                .await?;
+            let rows = typed::query(
+                client,
+                "WITH fetched AS (
+                   UPDATE onceward.outbox SET status = 'PUBLISHING', reason = coalesce(reason, $3), claimed_by = $2,
+                                              claimed_at_ms = onceward.now_ms(), is_aside = false
+                    WHERE id IN (SELECT id FROM onceward.outbox WHERE message_id = ANY ($1) AND status = 'PENDING' FOR UPDATE SKIP LOCKED)
+                      AND onceward.all_known()
+                      AND EXISTS (SELECT FROM onceward.agent WHERE id = $2 AND seen_at > clock_timestamp() - interval '25 s')
+                   RETURNING message_id)
+                 SELECT message_id FROM fetched UNION ALL
+                 SELECT message_id FROM onceward.outbox WHERE message_id = ANY ($1) AND status = 'PUBLISHING' AND claimed_by = $2",
+                &[&ids, &this, &reason],
+            )
+            .await?;
             client.batch_execute("COMMIT").await?;
             Ok(rows.iter().map(|row| row.get(0)).collect())
         })
@@ -229,7 +221,7 @@ impl Server {
         let rows = self.ask(
             &format!("SELECT id, {key}, message_id, status, (SELECT told FROM onceward.agent WHERE id = $1) AS told FROM onceward.outbox
                        WHERE claimed_by = $1 AND id > $2 ORDER BY id LIMIT $3"),
-            &[(&this, Type::TEXT), (&after, Type::INT8), (&i64::from(limit), Type::INT8)],
+            &[&this, &after, &i64::from(limit)],
         )?;
 
         let last_change = rows.first().and_then(|row| row.get("told")).unwrap_or(0);
@@ -251,7 +243,7 @@ impl Server {
     pub(super) fn rows(
         &mut self,
         condition: &str,
-        values: &[(&(dyn ToSql + Sync), Type)],
+        values: Values<'_>,
         this: &str,
     ) -> Result<Vec<SharedRow>, DbError> {
         let rows = self.rows_with_ids(condition, values, this)?;
@@ -261,7 +253,7 @@ impl Server {
     fn rows_with_ids(
         &mut self,
         condition: &str,
-        values: &[(&(dyn ToSql + Sync), Type)],
+        values: Values<'_>,
         this: &str,
     ) -> Result<Vec<(i64, SharedRow)>, DbError> {
         let status = inbox_status();

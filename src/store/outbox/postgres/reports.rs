@@ -11,13 +11,12 @@ use std::collections::HashSet;
 
 use ring::digest::{SHA256, digest};
 use tokio_postgres::error::SqlState;
-use tokio_postgres::types::Type;
 use tokio_postgres::{Client, Error, Row};
 
 use super::encoding::Lacking;
 use super::insert::commit_durably;
 use super::opt_outs::opt_out_recipient;
-use super::{BEGIN, Server};
+use super::{BEGIN, Server, typed};
 use crate::store::db::DbError;
 use crate::store::inbox::shared::report_exchange::{RETENTION_MS, ReportPage, SharedReport};
 use crate::store::outbox::shared::ReportLog;
@@ -71,8 +70,7 @@ pub(super) fn append(server: &mut Server, entries: &[LogEntry]) -> Result<(), Db
         let lacking = Lacking::among(client, bodies.iter().map(String::as_str)).await?;
         let bodies = Vec::from_iter(bodies.iter().map(|body| lacking.escape_in(body)));
 
-        let columns = [&digests, &subjects, &bodies].map(|column| (column as _, Type::TEXT_ARRAY));
-        let inserted = client.query_typed(insert, &columns).await?;
+        let inserted = typed::query(client, insert, &[&digests, &subjects, &bodies]).await?;
         let inserted: HashSet<&str> = inserted.iter().map(|row| row.get("digest")).collect();
         let added: Vec<&LogEntry> = entries
             .iter()
@@ -96,15 +94,12 @@ pub(super) fn append(server: &mut Server, entries: &[LogEntry]) -> Result<(), Db
 
         let added = inserted.len() as u64;
         // Delete expired rows here too, so that retention keeps pace even if no relay is ever idle.
-        client
-            .execute_typed(
-                DELETE_EXPIRED,
-                &[
-                    (&(2 * added as i64), Type::INT8),
-                    (&RETENTION_MS, Type::INT8),
-                ],
-            )
-            .await?;
+        typed::execute(
+            client,
+            DELETE_EXPIRED,
+            &[&(2 * added as i64), &RETENTION_MS],
+        )
+        .await?;
         commit_durably(client, added).await
     })
 }
@@ -124,9 +119,7 @@ async fn related(client: &Client, added: &[&LogEntry]) -> Result<Vec<LogEntry>, 
     // The limit matters only if a vendor gives the same id to every message.
     let sql = "SELECT body FROM (SELECT DISTINCT unnest($1) AS subject) AS wanted,
                                 LATERAL (SELECT body FROM onceward.report WHERE subject = wanted.subject LIMIT 100) AS found";
-    let rows = client
-        .query_typed(sql, &[(&subjects, Type::TEXT_ARRAY)])
-        .await?;
+    let rows = typed::query(client, sql, &[&subjects]).await?;
     Ok(rows
         .iter()
         .filter_map(|row| serde_json::from_str(row.get("body")).ok())
@@ -135,7 +128,7 @@ async fn related(client: &Client, added: &[&LogEntry]) -> Result<Vec<LogEntry>, 
 
 pub(super) fn reports_after(server: &mut Server, position: i64) -> Result<ReportPage, DbError> {
     let sql = "SELECT id, body FROM onceward.report WHERE id > $1 ORDER BY id LIMIT 200";
-    let rows = server.ask(sql, &[(&position, Type::INT8)])?;
+    let rows = server.ask(sql, &[&position])?;
     Ok(ReportPage {
         reports: parse(server, &rows)?,
         last: rows.last().map(|row| row.get("id")),
@@ -148,7 +141,7 @@ pub(super) fn reports_about(
 ) -> Result<Vec<SharedReport>, DbError> {
     let subjects: Vec<String> = ids.iter().copied().map(hash).collect();
     let sql = "SELECT id, body FROM onceward.report WHERE subject = ANY ($1) ORDER BY id";
-    let rows = server.ask(sql, &[(&subjects, Type::TEXT_ARRAY)])?;
+    let rows = server.ask(sql, &[&subjects])?;
     parse(server, &rows)
 }
 
@@ -160,12 +153,7 @@ pub(super) fn delete_expired(server: &mut Server) -> Result<bool, DbError> {
 
     server.run(async |client| {
         client.batch_execute(&format!("{BEGIN}; {LOCK}")).await?;
-        let deleted = client
-            .execute_typed(
-                DELETE_EXPIRED,
-                &[(&1_000_i64, Type::INT8), (&RETENTION_MS, Type::INT8)],
-            )
-            .await?;
+        let deleted = typed::execute(client, DELETE_EXPIRED, &[&1_000_i64, &RETENTION_MS]).await?;
         client.batch_execute("COMMIT").await.map(|()| deleted > 0)
     })
 }

@@ -7,10 +7,10 @@
 //! If a finished message's row was deleted, the result is TOO_LATE. If a failover lost the row, it
 //! can be UNKNOWN_KEY until the row is restored.
 
-use tokio_postgres::types::{ToSql, Type};
 use tokio_postgres::{Client, Error, Row};
 
 use super::encoding::{Bytes, as_bytes, storable, with_keys};
+use super::typed::{self, Parameter, Values};
 use super::{BEGIN, POLL, PostgresOutbox, Server, early};
 use crate::base::clock;
 use crate::store::db::DbError;
@@ -75,7 +75,7 @@ impl RequestTable for PostgresOutbox {
             // row was reassigned.
             let key = as_bytes(&["dedup_key"]);
             let lock = format!("SELECT {key} FROM onceward.outbox WHERE dedup_key = ANY ($2) AND claimed_by = $1 FOR UPDATE SKIP LOCKED");
-            let rows = client.query_typed(&with_keys(&lock, 2, &keys), &[(agent, Type::TEXT), (&keys, Type::TEXT_ARRAY)]).await?;
+            let rows = typed::query(client, &with_keys(&lock, 2, &keys), &[agent, &keys]).await?;
             let ours: Vec<String> = rows.iter().map(|row| row.get::<_, Bytes<'_>>(0).key()).collect();
 
             let revisions: Vec<_> = revisions
@@ -98,12 +98,9 @@ impl RequestTable for PostgresOutbox {
                         SELECT id FROM onceward.outbox_request
                          WHERE id IN (SELECT id FROM onceward.outbox_request ORDER BY id LIMIT 500) AND answered_at_ms < $1
                            FOR UPDATE SKIP LOCKED)";
-        Ok(self.has_request_table()?
-            && self.server.commit(delete, &[(&before_ms, Type::INT8)])? > 0)
+        Ok(self.has_request_table()? && self.server.commit(delete, &[&before_ms])? > 0)
     }
 }
-
-type Parameter<'a> = (&'a (dyn ToSql + Sync), Type);
 
 impl PostgresOutbox {
     /// Whether `outbox_request` exists. A missing table is not cached, because a migration can add
@@ -115,9 +112,7 @@ impl PostgresOutbox {
 
     fn requests_of_claimed(&mut self, keys: &[&str]) -> Result<Vec<OutboxRequest>, DbError> {
         let any = "SELECT FROM unnest($1) AS key, LATERAL (SELECT FROM onceward.outbox_request WHERE dedup_key = key LIMIT 1) AS request LIMIT 1";
-        let found = self
-            .server
-            .query(&with_keys(any, 1, keys), &[(&keys, Type::TEXT_ARRAY)])?;
+        let found = self.server.query(&with_keys(any, 1, keys), &[&keys])?;
         if found.is_empty() {
             return Ok(Vec::new());
         }
@@ -125,7 +120,7 @@ impl PostgresOutbox {
         let condition = format!(
             "dedup_key = ANY ($2) AND (result IS NULL OR {IS_LATE_CANCEL} AND {AWAITS_INGESTION})"
         );
-        self.select_own(&with_keys(&condition, 2, keys), (&keys, Type::TEXT_ARRAY))
+        self.select_own(&with_keys(&condition, 2, keys), &keys)
     }
 
     fn oldest_requests(&mut self, after: i64, limit: u32) -> Result<Vec<OutboxRequest>, DbError> {
@@ -139,7 +134,7 @@ impl PostgresOutbox {
             "ARRAY(SELECT dedup_key {OWN} AND result IS NULL AND id > $2 ORDER BY id LIMIT {limit})"
         );
         let condition = format!("dedup_key = ANY ({keys}) AND result IS NULL");
-        self.select_own(&condition, (&after, Type::INT8))
+        self.select_own(&condition, &after)
     }
 
     /// Handles requests for messages that no agent owns. It runs at most once per `POLL`, because a
@@ -162,7 +157,7 @@ impl PostgresOutbox {
     fn select_own(
         &mut self,
         condition: &str,
-        parameter: Parameter<'_>,
+        parameter: &dyn Parameter,
     ) -> Result<Vec<OutboxRequest>, DbError> {
         let key = as_bytes(&["dedup_key"]);
         let sql = format!(
@@ -170,9 +165,7 @@ impl PostgresOutbox {
                     {AWAITS_INGESTION} IS TRUE AS awaits_ingestion
              {OWN} AND {condition} ORDER BY id"
         );
-        let rows = self
-            .server
-            .ask(&sql, &[(&self.agent, Type::TEXT), parameter])?;
+        let rows = self.server.ask(&sql, &[&self.agent, parameter])?;
         rows.iter()
             .map(read)
             .collect::<Result<_, _>>()
@@ -194,7 +187,7 @@ impl Server {
             // The setting keeps the trigger from taking this for the application's latest word.
             client.batch_execute(&format!("{BEGIN}; SET LOCAL onceward.by_person = on")).await?;
             let insert = "INSERT INTO onceward.outbox_request (dedup_key, action, not_before_ms) VALUES ($1, 'reschedule', $2) RETURNING id";
-            let row = client.query_typed_one(insert, &[(&key, Type::TEXT), (&not_before_ms, Type::INT8)]).await?;
+            let row = typed::query_one(client, insert, &[&key, &not_before_ms]).await?;
             client.batch_execute("COMMIT").await?;
             row.try_get("id")
         })
@@ -202,7 +195,7 @@ impl Server {
 
     pub(crate) fn decision(&mut self, request: i64) -> Result<Option<Decision>, DbError> {
         let sql = "SELECT result, reason FROM onceward.outbox_request WHERE id = $1 AND result IS NOT NULL";
-        let rows = self.ask(sql, &[(&request, Type::INT8)])?;
+        let rows = self.ask(sql, &[&request])?;
         Ok(rows
             .first()
             .map(|row| Decision::from_columns(row.get("result"), row.get("reason"))))
@@ -230,10 +223,7 @@ impl Server {
             answered_at_ms: row.get::<_, Option<i64>>("answered_at_ms").unwrap_or(0),
         };
 
-        let rows = self.ask(
-            &sql,
-            &[(&after, Type::INT8), (&i64::from(limit), Type::INT8)],
-        )?;
+        let rows = self.ask(&sql, &[&after, &i64::from(limit)])?;
         Ok(rows.iter().map(read).collect())
     }
 }
@@ -246,12 +236,9 @@ async fn answer_unowned(client: &Client, agent: &str) -> Result<Vec<i64>, Error>
     let last_id: i64 = unowned.try_get("last_id")?;
 
     let handle = "SELECT onceward.handle_unowned_requests($1)";
-    client
-        .execute_typed(handle, &[(&agent, Type::TEXT)])
-        .await?;
+    typed::execute(client, handle, &[&agent]).await?;
 
-    let range: [Parameter<'_>; 2] = [(&ids, Type::INT8_ARRAY), (&last_id, Type::INT8)];
-    let unmatched = client.query_typed(SELECT_UNMATCHED, &range).await?;
+    let unmatched = typed::query(client, SELECT_UNMATCHED, &[&ids, &last_id]).await?;
     client.batch_execute("COMMIT").await?;
     unmatched.iter().map(|row| row.try_get("id")).collect()
 }
@@ -276,8 +263,7 @@ pub(super) async fn reopen(client: &Client, mine: &[Record]) -> Result<(), Error
                 OR {IS_LATE_CANCEL} AND message_id = (SELECT message_id FROM onceward.outbox WHERE dedup_key = request.dedup_key)
                 OR result = 'UNKNOWN_KEY' AND to_timestamp(answered_at_ms / 1000.0) > (SELECT since FROM onceward.server)
                    AND NOT EXISTS (SELECT FROM onceward.outbox WHERE dedup_key = request.dedup_key))");
-    client
-        .execute_typed(&with_keys(&reopen, 1, &keys), &[(&keys, Type::TEXT_ARRAY)])
+    typed::execute(client, &with_keys(&reopen, 1, &keys), &[&keys])
         .await
         .map(drop)
 }
@@ -319,26 +305,20 @@ async fn revise(client: &Client, revisions: &[&Revised]) -> Result<(), Error> {
     // In every format version, a trigger refuses to change a claimed row's send time. So make the
     // row PENDING within this transaction.
     let unlock = "UPDATE onceward.outbox SET status = 'PENDING' WHERE dedup_key = ANY ($1) AND status = 'PUBLISHED'";
-    client
-        .execute_typed(&with_keys(unlock, 1, &keys), &[(&keys, Type::TEXT_ARRAY)])
-        .await?;
+    typed::execute(client, &with_keys(unlock, 1, &keys), &[&keys]).await?;
 
     let write = "
         UPDATE onceward.outbox AS row SET status = CASE WHEN cancel_reason IS NULL THEN 'PUBLISHED' ELSE 'CANCELLED' END,
                reason = coalesce(cancel_reason, reason), not_before_ms = coalesce(new.not_before_ms, row.not_before_ms)
           FROM unnest($1, $2, $3) AS new (dedup_key, not_before_ms, cancel_reason)
          WHERE row.dedup_key = new.dedup_key AND status = 'PENDING'";
-    client
-        .execute_typed(
-            &with_keys(write, 1, &keys),
-            &[
-                (&keys, Type::TEXT_ARRAY),
-                (&times, Type::INT8_ARRAY),
-                (&reasons, Type::TEXT_ARRAY),
-            ],
-        )
-        .await
-        .map(drop)
+    typed::execute(
+        client,
+        &with_keys(write, 1, &keys),
+        &[&keys, &times, &reasons],
+    )
+    .await
+    .map(drop)
 }
 
 async fn write_answers(client: &Client, answers: &[&Answer]) -> Result<(), Error> {
@@ -365,11 +345,6 @@ async fn write_answers(client: &Client, answers: &[&Answer]) -> Result<(), Error
         UPDATE onceward.outbox_request AS request SET result = new.result, reason = new.reason, answered_at_ms = onceward.now_ms()
           FROM unnest($1, $2, $3, $4) AS new (id, request_id, result, reason)
          WHERE request.id = new.id AND (request.request_id = new.request_id) IS NOT FALSE";
-    let values: [Parameter<'_>; 4] = [
-        (&rows, Type::INT8_ARRAY),
-        (&ids, Type::TEXT_ARRAY),
-        (&results, Type::TEXT_ARRAY),
-        (&reasons, Type::TEXT_ARRAY),
-    ];
-    client.execute_typed(write, &values).await.map(drop)
+    let values: Values<'_> = &[&rows, &ids, &results, &reasons];
+    typed::execute(client, write, values).await.map(drop)
 }

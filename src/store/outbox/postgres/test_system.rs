@@ -5,8 +5,6 @@
 //! production, even if it is stopped or of a release before 0.16.0, until `source reassign` removes
 //! it.
 
-use tokio_postgres::types::Type;
-
 use super::{PostgresOutbox, Server};
 use crate::base::text::shell;
 use crate::store::db::DbError;
@@ -32,7 +30,7 @@ fn agent_in_production(server: &mut Server, this: &str) -> Result<Option<String>
     let found = server.ask(
         "SELECT id FROM onceward.agent WHERE id <> $1 AND seen_at IS NOT NULL AND version <> '' AND strpos(version, $2) = 0
           ORDER BY seen_at DESC LIMIT 1",
-        &[(&this, Type::TEXT), (&MARK, Type::TEXT)],
+        &[&this, &MARK],
     )?;
     Ok(found.first().map(|row| row.get("id")))
 }
@@ -72,8 +70,6 @@ impl PostgresOutbox {
     fn mark_registration(&mut self) -> Result<(), DbError> {
         let (agent, version) = (&self.agent, self.version());
         let sql = "UPDATE onceward.agent SET version = $2 WHERE id = $1 AND version <> $2";
-        self.server
-            .commit(sql, &[(agent, Type::TEXT), (&version, Type::TEXT)])
-            .map(drop)
+        self.server.commit(sql, &[agent, &version]).map(drop)
     }
 }

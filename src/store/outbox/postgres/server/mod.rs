@@ -13,11 +13,11 @@ use std::time::{Duration, Instant};
 
 use futures_util::future::join3;
 use tokio::runtime::{Builder, Runtime};
-use tokio_postgres::types::{ToSql, Type};
 use tokio_postgres::{Client, Row};
 
 use self::connect::{Session, connect};
 use self::errors::{describe, no_response};
+use super::typed::{self, Values};
 use crate::base::clock;
 use crate::config::SourceSettings;
 use crate::model::recipient::Region;
@@ -83,11 +83,7 @@ impl Server {
 
     /// Runs a read-only query. The server cancels it before the client's timeout, so that it is
     /// never left running.
-    pub(super) fn ask(
-        &mut self,
-        sql: &str,
-        values: &[(&(dyn ToSql + Sync), Type)],
-    ) -> Result<Vec<Row>, DbError> {
+    pub(super) fn ask(&mut self, sql: &str, values: Values<'_>) -> Result<Vec<Row>, DbError> {
         let longest = self.timeout.as_millis() / 2;
         self.run(async |client| {
             client
@@ -95,18 +91,14 @@ impl Server {
                     "BEGIN ISOLATION LEVEL READ COMMITTED READ ONLY; SET LOCAL statement_timeout = {longest}; SET LOCAL jit = off"
                 ))
                 .await?;
-            let rows = client.query_typed(sql, values).await?;
+            let rows = typed::query(client, sql, values).await?;
             client.batch_execute("COMMIT").await?;
             Ok(rows)
         })
     }
 
     /// Runs one statement in its own transaction, in one round trip.
-    pub(super) fn query(
-        &mut self,
-        sql: &str,
-        values: &[(&(dyn ToSql + Sync), Type)],
-    ) -> Result<Vec<Row>, DbError> {
+    pub(super) fn query(&mut self, sql: &str, values: Values<'_>) -> Result<Vec<Row>, DbError> {
         self.run(async |client| statement(client, sql, values).await)
     }
 
@@ -124,12 +116,8 @@ impl Server {
     }
 
     /// Runs one statement in a [`Self::transaction`]. Returns the number of changed rows.
-    pub(super) fn commit(
-        &mut self,
-        sql: &str,
-        values: &[(&(dyn ToSql + Sync), Type)],
-    ) -> Result<u64, DbError> {
-        self.transaction(async |client| client.execute_typed(sql, values).await)
+    pub(super) fn commit(&mut self, sql: &str, values: Values<'_>) -> Result<u64, DbError> {
+        self.transaction(async |client| typed::execute(client, sql, values).await)
     }
 
     /// Runs `work`. An error closes the connection, which rolls back any open transaction.
@@ -245,12 +233,12 @@ impl Server {
 pub(super) async fn statement(
     client: &Client,
     sql: &str,
-    values: &[(&(dyn ToSql + Sync), Type)],
+    values: Values<'_>,
 ) -> Result<Vec<Row>, tokio_postgres::Error> {
     let begin = "BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL idle_in_transaction_session_timeout = '10s'";
     let (begun, rows, committed) = join3(
         client.batch_execute(begin),
-        client.query_typed(sql, values),
+        typed::query(client, sql, values),
         client.batch_execute("COMMIT"),
     )
     .await;
