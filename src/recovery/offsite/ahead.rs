@@ -13,9 +13,7 @@ use super::snapshots::{Snapshot, Snapshots};
 use super::state;
 use crate::operations::Refusal;
 use crate::service::offsite::{Ahead, Record};
-use crate::store::db::Use;
-use crate::store::db::migrate::INBOX;
-use crate::store::inbox;
+use crate::store::inbox::{self, Inbox};
 
 /// This agent's snapshots that have a later turn than the inbox.
 pub(super) fn all<'a>(evidence: &Evidence<'a>) -> impl Iterator<Item = &'a Snapshot> + use<'a> {
@@ -57,7 +55,7 @@ pub(super) fn is_same_repository(ahead: &Ahead, snapshots: &Snapshots, location:
 /// Whether the inbox waits for `adopt` in its own home without a restore, as it does when somebody
 /// has deleted the witness after a revert. Call it as the owner of the state.
 pub(super) fn may_be_reverted_copy(record: &Record, state_dir: &Path) -> Result<bool, Refusal> {
-    let inbox = INBOX.open(&inbox::path(state_dir), Use::Reading)?;
+    let inbox = Inbox::open_reader(&inbox::path(state_dir))?;
     Ok(record.continues(state_dir).is_some()
         && state::awaits_adopt(&inbox, state_dir)?
         && inbox::restore_token(&inbox)?.is_none())

@@ -7,9 +7,9 @@
 use std::path::Path;
 use std::time::Instant;
 
-use super::compare::{self, Listing};
+use super::compare;
 use super::environment::Environment;
-use super::evidence::{Evidence, note_namesakes};
+use super::evidence::{Listing, note_namesakes};
 use super::local::Local;
 use crate::base::user;
 use crate::config::Settings;
@@ -17,9 +17,7 @@ use crate::operations::maintenance::init::cannot;
 use crate::operations::{Kind, Refusal};
 use crate::service::loss::Backups;
 use crate::service::offsite::Record;
-use crate::store::db::Use;
-use crate::store::db::migrate::INBOX;
-use crate::store::inbox;
+use crate::store::inbox::{self, Inbox};
 
 /// Fails once if a snapshot is newer than the backup. Returns a warning if it could not look.
 pub(crate) fn compare(settings: &Settings) -> Result<Option<String>, Refusal> {
@@ -60,20 +58,15 @@ fn uncompared_backup_ms(state_dir: &Path) -> Result<Option<i64>, Refusal> {
         return Ok(None);
     }
 
-    let inbox = INBOX.open(&inbox::path(state_dir), Use::Reading)?;
+    let inbox = Inbox::open_reader(&inbox::path(state_dir))?;
     Ok(inbox::restored_backup_ms(&inbox)?)
 }
 
 fn refuse_if_older(settings: &Settings, listing: &Listing, backup_ms: i64) -> Result<(), Refusal> {
     let state_dir = &settings.agent.state_dir;
     let mut record = Record::read_or_begin(state_dir);
-    let evidence = Evidence {
-        local: &Local::read(state_dir, &record, &listing.snapshots)?.once_adopted(backup_ms),
-        record: &record,
-        snapshots: &listing.snapshots,
-        location: &listing.location,
-    };
-    let newer = evidence.newer_than_backup();
+    let local = Local::read(state_dir, &record, &listing.snapshots)?.once_adopted(backup_ms);
+    let newer = listing.evidence(&local, &record).newer_than_backup();
     if newer.is_empty() {
         return Ok(());
     }

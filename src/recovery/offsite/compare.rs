@@ -16,11 +16,10 @@ use std::time::{Duration, Instant};
 use crossbeam_channel::Sender;
 
 use super::environment::Environment;
-use super::evidence::Evidence;
+use super::evidence::Listing;
 use super::local::{self, Local};
 use super::restic::{Failure, Restic};
 use super::restic_output::Reach;
-use super::snapshots::Snapshots;
 use super::{state, store};
 use crate::base::{kill, user};
 use crate::config::Settings;
@@ -36,11 +35,6 @@ const MARGIN: Duration = Duration::from_millis(300);
 const RETRY_DELAY: Duration = Duration::from_millis(500);
 
 const KNOWN: &str = "a snapshot is already known to be ahead. See `onceward status`";
-
-pub(super) struct Listing {
-    pub(super) snapshots: Snapshots,
-    pub(super) location: String,
-}
 
 /// Compares the inbox with the snapshots. A new suspension is an error.
 pub(crate) fn run(settings: &Settings, say: &dyn Fn(String)) -> Result<(), Refusal> {
@@ -180,13 +174,8 @@ fn keep_trying(
 fn suspend_if_needed(settings: &Settings, listing: &Listing) -> Result<(), Refusal> {
     let state_dir = &settings.agent.state_dir;
     let mut record = Record::read_or_begin(state_dir);
-    let evidence = Evidence {
-        local: &Local::read(state_dir, &record, &listing.snapshots)?,
-        record: &record,
-        snapshots: &listing.snapshots,
-        location: &listing.location,
-    };
-    let Some(cause) = evidence.at_boot() else {
+    let local = Local::read(state_dir, &record, &listing.snapshots)?;
+    let Some(cause) = listing.evidence(&local, &record).at_boot() else {
         return Ok(());
     };
 

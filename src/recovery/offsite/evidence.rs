@@ -27,6 +27,23 @@ use crate::service::offsite::other_server::NOT_RESTORED;
 use crate::service::offsite::{Ahead, Record};
 use crate::store::inbox::{self, Revocation, Witness};
 
+/// The snapshots of a repository, and a digest of its place.
+pub(super) struct Listing {
+    pub(super) snapshots: Snapshots,
+    pub(super) location: String,
+}
+
+impl Listing {
+    pub(super) fn evidence<'a>(&'a self, local: &'a Local, record: &'a Record) -> Evidence<'a> {
+        Evidence {
+            local,
+            record,
+            snapshots: &self.snapshots,
+            location: &self.location,
+        }
+    }
+}
+
 pub(super) struct Evidence<'a> {
     pub(super) local: &'a Local,
     pub(super) record: &'a Record,

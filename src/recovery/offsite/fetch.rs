@@ -221,20 +221,17 @@ impl Repository {
             .take(EARLIER_SHOWN)
             .map(|snapshot| format!("  {}  {}", snapshot.short_id(), time(snapshot)))
             .collect::<Vec<_>>();
-        if earlier.is_empty() {
-            let text = format!("{}.\nIf that happens again, {daily}", refusal.text);
-            return Refusal { text, ..refusal };
-        }
 
-        let advice = "If that happens again, add the id of an earlier snapshot to the command";
-        Refusal {
-            text: format!(
-                "{}.\n{advice}:\n{}\nIf none can be read, {daily}",
-                refusal.text,
-                earlier.join("\n")
-            ),
-            ..refusal
-        }
+        let advice = if earlier.is_empty() {
+            daily
+        } else {
+            let earlier = earlier.join("\n");
+            format!(
+                "add the id of an earlier snapshot to the command:\n{earlier}\nIf none can be read, {daily}"
+            )
+        };
+        let text = format!("{}.\nIf that happens again, {advice}", refusal.text);
+        Refusal { text, ..refusal }
     }
 }
 

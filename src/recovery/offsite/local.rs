@@ -10,10 +10,8 @@ use crate::config::Settings;
 use crate::operations::Refusal;
 use crate::service::last_crash::Run;
 use crate::service::offsite::Record;
-use crate::store::db::Use;
-use crate::store::db::migrate::INBOX;
 use crate::store::inbox::recovery::progress;
-use crate::store::inbox::{self, Fact, Revocation, Witness};
+use crate::store::inbox::{self, Fact, Inbox, Revocation, Witness};
 
 #[derive(Default)]
 pub(super) struct Local {
@@ -40,7 +38,7 @@ impl Local {
         snapshots: &Snapshots,
     ) -> Result<Self, Refusal> {
         let agent = state::agent(state_dir)?;
-        let inbox = INBOX.open(&inbox::path(state_dir), Use::Reading)?;
+        let inbox = Inbox::open_reader(&inbox::path(state_dir))?;
 
         // This reads every fact, and matters only beside another agent's snapshot.
         let mut former_agents = BTreeMap::new();

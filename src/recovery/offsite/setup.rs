@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 use std::fs::{self, File};
-use std::io::{self, Read, Write};
+use std::io::{self, Write};
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt, fchown, lchown};
 use std::path::{Path, PathBuf};
 
@@ -236,8 +236,6 @@ impl SetupFile {
         let folder = fs::metadata(path.parent().unwrap_or(path))?;
         let is_service_group =
             |id: u32| id != 0 && user::service().is_some_and(|(_, gid)| gid == id);
-        let mut bytes = Vec::new();
-        File::open(path)?.read_to_end(&mut bytes)?;
 
         Ok(Self {
             name: format!(
@@ -254,7 +252,7 @@ impl SetupFile {
             has_service_group: is_service_group(found.gid()),
             folder_mode: folder.mode() & 0o755,
             folder_has_service_group: is_service_group(folder.gid()),
-            bytes,
+            bytes: fs::read(path)?,
         })
     }
 

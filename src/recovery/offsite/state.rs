@@ -11,11 +11,11 @@ use rusqlite::Connection;
 use super::setup::Setup;
 use crate::operations::{Kind, Refusal};
 use crate::recovery::backup::{Database, databases, mirrors};
-use crate::store::db::migrate::{INBOX, OUTBOX};
+use crate::store::db::migrate::OUTBOX;
 use crate::store::db::{self, DbError, Use};
 use crate::store::inbox::recovery::moving::Retirement;
 use crate::store::inbox::recovery::progress;
-use crate::store::inbox::{self, Witness};
+use crate::store::inbox::{self, Inbox, Witness};
 use crate::store::outbox::follow::files;
 use crate::store::outbox::sqlite;
 
@@ -31,7 +31,7 @@ pub(super) struct State {
 
 /// Why this state must not become a branch's newest snapshot, if so.
 pub(super) fn objection(state_dir: &Path) -> Result<Option<&'static str>, Refusal> {
-    let inbox = INBOX.open(&inbox::path(state_dir), Use::Reading)?;
+    let inbox = Inbox::open_reader(&inbox::path(state_dir))?;
     let is_witnessed = is_witnessed(&inbox, state_dir)?;
 
     if Retirement::exists(&inbox)? {
@@ -55,7 +55,7 @@ pub(super) fn objection(state_dir: &Path) -> Result<Option<&'static str>, Refusa
 
 /// Whether an agent that starts now would send from this state.
 pub(super) fn may_send(state_dir: &Path) -> Result<bool, Refusal> {
-    let inbox = INBOX.open(&inbox::path(state_dir), Use::Reading)?;
+    let inbox = Inbox::open_reader(&inbox::path(state_dir))?;
     Ok(!Retirement::exists(&inbox)?
         && inbox::needs_adopt(&inbox)?.is_none()
         && is_witnessed(&inbox, state_dir)?)
@@ -70,7 +70,7 @@ fn is_witnessed(inbox: &Connection, state_dir: &Path) -> Result<bool, Refusal> {
 
 /// A digest of the agent's id.
 pub(super) fn agent(state_dir: &Path) -> Result<String, Refusal> {
-    let inbox = INBOX.open(&inbox::path(state_dir), Use::Reading)?;
+    let inbox = Inbox::open_reader(&inbox::path(state_dir))?;
     Ok(digest(&[inbox::agent_id(&inbox)?.into()]))
 }
 
@@ -82,7 +82,7 @@ pub(super) fn awaits_adopt(inbox: &Connection, state_dir: &Path) -> Result<bool,
 
 /// Whether neither database has had a message or an opt-out.
 pub(super) fn is_fresh(state_dir: &Path) -> Result<bool, Refusal> {
-    if !progress::is_fresh(&INBOX.open(&inbox::path(state_dir), Use::Reading)?)? {
+    if !progress::is_fresh(&Inbox::open_reader(&inbox::path(state_dir))?)? {
         return Ok(false);
     }
 
@@ -98,7 +98,7 @@ impl State {
         let mut outboxes = mirrors(state_dir, &files::folder(state_dir))?;
         outboxes.push(outbox);
 
-        let reader = INBOX.open(&inbox.path, Use::Reading)?;
+        let reader = Inbox::open_reader(&inbox.path)?;
         let mut parts = Vec::from_iter(setup.parts());
         let summary =
             progress::summary(&reader).map_err(|error| DbError::new(&inbox.path, error))?;
@@ -151,7 +151,7 @@ pub(super) fn verify(folder: &Path, shown_folder: &Path) -> Result<i64, Refusal>
             .map_err(|error| DbError::new(&shown_folder.join(&name), error))?;
     }
 
-    let inbox = INBOX.open(&folder.join("inbox.db"), Use::Reading)?;
+    let inbox = Inbox::open_reader(&folder.join("inbox.db"))?;
     Ok(progress::last_turn(&inbox)?)
 }
 

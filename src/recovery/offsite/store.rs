@@ -13,7 +13,7 @@ use std::fs::File;
 use std::path::Path;
 
 use super::environment::Environment;
-use super::evidence::Evidence;
+use super::evidence::Listing;
 use super::local::{self, Local};
 use super::restic::{Cache, Locking, Restic};
 use super::setup::Setup;
@@ -141,24 +141,25 @@ impl Run<'_> {
 
         let objection = user::as_owner_of(self.state_dir, || state::objection(self.state_dir))?;
         // Open the repository even without anything to store, so that a wrong setup shows at once.
-        let snapshots = self.open(&restic)?;
+        let listing = Listing {
+            snapshots: self.open(&restic)?,
+            location: location(&restic),
+        };
+        let snapshots = &listing.snapshots;
         self.record.unreadable.clone_from(&snapshots.unreadable);
         self.record.has_sample_password = restic.0.has_sample_password();
         if self.record.has_sample_password {
             (self.say)(format!("Warning: {SAMPLE_PASSWORD}."));
         }
 
-        let location = location(&restic);
         let is_in_service = objection.is_none_or(|why| why == state::FRESH);
-        let local = user::as_owner_of(self.state_dir, || {
-            self.compare(&snapshots, &location, is_in_service)
-        })?;
+        let local = user::as_owner_of(self.state_dir, || self.compare(&listing, is_in_service))?;
         if self.suspension.is_some() {
             return Ok(None);
         }
 
         if is_in_service {
-            self.look_for_namesakes(&local, &snapshots, &location);
+            self.look_for_namesakes(&local, &listing);
         }
         if let Some(why) = objection {
             (self.say)(format!("Nothing was stored, because {why}."));
@@ -196,14 +197,14 @@ impl Run<'_> {
                     "Nothing has changed since snapshot {} of the branch {branch}.",
                     newest.short_id()
                 ));
-                (newest, snapshots)
+                (newest, listing.snapshots)
             }
             None => {
                 let number = snapshots
                     .of(&branch)
                     .first()
                     .map_or(1, |newest| newest.label.number.saturating_add(1));
-                let evidence = self.evidence(&local, &snapshots, &location);
+                let evidence = listing.evidence(&local, &self.record);
                 let replaces = continued::replaced_agents(&evidence, &branch);
                 self.store(&restic, &setup, state, &branch, number, replaces)?
             }
@@ -216,7 +217,7 @@ impl Run<'_> {
         }
 
         self.record
-            .continue_from(&newest.id, &branch, location, self.state_dir);
+            .continue_from(&newest.id, &branch, listing.location, self.state_dir);
         continued::note_agents(&mut self.record, &snapshots, &newest);
         self.record.is_on_local_disk = restic.is_on_local_disk(self.state_dir);
         if self.record.is_on_local_disk {
@@ -229,17 +230,13 @@ impl Run<'_> {
 
     /// Compares this server with the snapshots, which can suspend sending. Call it as the owner of the
     /// state.
-    fn compare(
-        &mut self,
-        snapshots: &Snapshots,
-        location: &str,
-        is_in_service: bool,
-    ) -> Result<Local, Refusal> {
-        let mut local = Local::read(self.state_dir, &self.record, snapshots)?;
-        self.end_outdated_finding(&mut local, snapshots, location);
+    fn compare(&mut self, listing: &Listing, is_in_service: bool) -> Result<Local, Refusal> {
+        let location = &listing.location;
+        let mut local = Local::read(self.state_dir, &self.record, &listing.snapshots)?;
+        self.end_outdated_finding(&mut local, listing);
 
         if is_in_service {
-            let evidence = self.evidence(&local, snapshots, location);
+            let evidence = listing.evidence(&local, &self.record);
             if let Some(cause) = evidence.in_a_run(local::started_ms(self.settings)) {
                 self.suspension = Some(cause.suspend(&mut self.record, location, self.settings)?);
                 return Ok(local);
@@ -249,36 +246,22 @@ impl Run<'_> {
             }
         }
         if is_in_service || ahead::may_be_reverted_copy(&self.record, self.state_dir)? {
-            self.refuse_if_behind(&local, snapshots, location)?;
+            self.refuse_if_behind(&local, listing)?;
         }
         Ok(local)
     }
 
-    fn evidence<'a>(
-        &'a self,
-        local: &'a Local,
-        snapshots: &'a Snapshots,
-        location: &'a str,
-    ) -> Evidence<'a> {
-        Evidence {
-            local,
-            record: &self.record,
-            snapshots,
-            location,
-        }
-    }
-
-    fn end_outdated_finding(&mut self, local: &mut Local, snapshots: &Snapshots, location: &str) {
+    fn end_outdated_finding(&mut self, local: &mut Local, listing: &Listing) {
         let Some(found) = &self.record.ahead else {
             return;
         };
 
-        if !ahead::is_same_repository(found, snapshots, location) {
+        if !ahead::is_same_repository(found, &listing.snapshots, &listing.location) {
             self.record.catch_up();
-        } else if let Some(newest) = continued::taken_back(found, snapshots, local) {
+        } else if let Some(newest) = continued::taken_back(found, &listing.snapshots, local) {
             self.record.catch_up();
             // After a plain `adopt`, the agent has a new id, and would begin another branch.
-            self.take_over(newest, local, location);
+            self.take_over(newest, local, &listing.location);
         }
     }
 
@@ -291,19 +274,14 @@ impl Run<'_> {
     }
 
     /// Fails if a snapshot is or was ahead of the inbox. It may have the only copy of some opt-outs.
-    fn refuse_if_behind(
-        &mut self,
-        local: &Local,
-        snapshots: &Snapshots,
-        location: &str,
-    ) -> Result<(), Refusal> {
+    fn refuse_if_behind(&mut self, local: &Local, listing: &Listing) -> Result<(), Refusal> {
         if self.record.ahead.is_none() {
-            self.record.ahead = ahead::find(&self.evidence(local, snapshots, location));
+            self.record.ahead = ahead::find(&listing.evidence(local, &self.record));
         }
 
         // A continued branch only explains a finding, or a suspension whose finding was not recorded.
         if self.record.ahead.is_some() || local.revocation == Some(Revocation::Behind) {
-            let continued = continued::find(&self.evidence(local, snapshots, location));
+            let continued = continued::find(&listing.evidence(local, &self.record));
             self.record.ahead = continued.or(self.record.ahead.take());
         }
 
@@ -317,14 +295,15 @@ impl Run<'_> {
 
     /// Notes the branches that began under this host's name, and whose opt-outs and keys this server
     /// lacks. They are a problem unless `adopt` has settled them.
-    fn look_for_namesakes(&mut self, local: &Local, snapshots: &Snapshots, location: &str) {
+    fn look_for_namesakes(&mut self, local: &Local, listing: &Listing) {
+        let snapshots = &listing.snapshots;
         let continues = local
             .continues
             .as_deref()
             .filter(|id| snapshots.find(id).is_some());
         let branch = snapshots.branch_for(&local.agent, continues, &local.host);
 
-        let namesakes = self.evidence(local, snapshots, location).namesakes();
+        let namesakes = listing.evidence(local, &self.record).namesakes();
         if snapshots.of(&branch).is_empty() && continues.is_none() {
             self.warn_of_other_branches(snapshots, &namesakes);
             self.record.namesakes = namesakes;
@@ -337,11 +316,8 @@ impl Run<'_> {
         let lacked = &self.record.namesakes;
         if lacked.is_empty() {
             self.record.namesakes_settled_in = None;
-        } else if self
-            .evidence(local, snapshots, location)
-            .are_settled(lacked)
-        {
-            self.record.namesakes_settled_in = Some(location.to_owned());
+        } else if listing.evidence(local, &self.record).are_settled(lacked) {
+            self.record.namesakes_settled_in = Some(listing.location.clone());
         } else {
             let advice = unrestored::beside_namesakes(lacked, false, self.settings);
             (self.say)(format!("{NOT_RESTORED}.\n{}.", advice.english));
