@@ -40,13 +40,7 @@ pub(crate) fn check_file(path: &Path) -> Result<(), DbError> {
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => {
             Err(DbError::Missing(path.to_owned()))
         }
-        Err(error) if error.kind() == std::io::ErrorKind::PermissionDenied => {
-            Err(DbError::NotPermitted(path.to_owned()))
-        }
-        Err(error) => Err(DbError::unusable(
-            path,
-            super::file_place::unexamined(&error),
-        )),
+        Err(error) => Err(super::file_place::stat_error(path, &error)),
         Ok(_) => Ok(()),
     }
 }

@@ -30,10 +30,14 @@ pub(super) fn examine(path: &Path) -> io::Result<Option<(u64, u64)>> {
 
 /// Whether a file exists. Fails if that cannot be told.
 pub(crate) fn exists(path: &Path) -> Result<bool, DbError> {
-    path.try_exists().map_err(|error| match error.kind() {
+    path.try_exists().map_err(|error| stat_error(path, &error))
+}
+
+pub(super) fn stat_error(path: &Path, error: &io::Error) -> DbError {
+    match error.kind() {
         ErrorKind::PermissionDenied => DbError::NotPermitted(path.to_owned()),
-        _ => DbError::unusable(path, unexamined(&error)),
-    })
+        _ => DbError::unusable(path, unexamined(error)),
+    }
 }
 
 /// The words that follow the name of a file whose `stat` has failed.
@@ -72,6 +76,12 @@ impl FilePlace {
                     .into(),
             ),
         }
+    }
+
+    /// Like [`Self::check`], with an error that names the file.
+    pub(crate) fn require(&self) -> Result<(), DbError> {
+        self.check()
+            .map_err(|why| DbError::unusable(&self.path, why))
     }
 
     /// Whether a file that existed is now gone, or is another one.

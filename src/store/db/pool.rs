@@ -75,9 +75,7 @@ impl Pool {
             let readers = empty_pool();
             (FilePlace::of(&self.path), readers)
         });
-        place
-            .check()
-            .map_err(|why| DbError::unusable(&self.path, why))?;
+        place.require()?;
 
         let mut slot = readers
             .get()

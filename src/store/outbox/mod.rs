@@ -28,7 +28,7 @@ use std::time::{Duration, Instant};
 use crate::config::Route;
 use crate::model::message::{Message, MessageId};
 use crate::store::db::DbError;
-use crate::store::inbox::{InitialStatus, Record, SourceKind, StatusChange};
+use crate::store::inbox::{InitialStatus, Record, SourceKind, StatusChange, reason_in_outbox};
 
 /// The result of polling an outbox.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -227,6 +227,15 @@ impl Source {
 
 /// The name of the built-in source, `outbox.db`.
 pub const OWN: &str = crate::store::inbox::OWN;
+
+/// The reason that a message's outbox row should have.
+fn outbox_reason(record: &Record) -> Option<&str> {
+    reason_in_outbox(
+        record.status,
+        record.delivery.as_deref(),
+        record.reason.as_deref(),
+    )
+}
 
 /// Lets a PostgreSQL publication include the one table that has no primary key.
 pub(crate) const SET_REPLICA_IDENTITY: &str = "ALTER TABLE onceward.server REPLICA IDENTITY FULL;";

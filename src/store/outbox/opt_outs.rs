@@ -32,12 +32,7 @@ impl OptOutList {
 
     /// Fails if `outbox.db` was moved, replaced or deleted since it was first read.
     pub fn check_place(&self) -> Result<(), DbError> {
-        match self.place.get() {
-            Some(place) => place
-                .check()
-                .map_err(|why| DbError::unusable(&self.path, why)),
-            None => Ok(()),
-        }
+        self.place.get().map_or(Ok(()), FilePlace::require)
     }
 
     /// Reads the list's current [`Head`], which differs after every change of the list. It covers

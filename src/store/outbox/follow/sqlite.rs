@@ -316,16 +316,8 @@ impl<'a> Table<'a> {
 
 /// Copies a value. Text that is not UTF-8 becomes a blob.
 fn owned(value: ValueRef<'_>) -> Value {
-    match value {
-        ValueRef::Null => Value::Null,
-        ValueRef::Integer(number) => Value::Integer(number),
-        ValueRef::Real(number) => Value::Real(number),
-        ValueRef::Text(bytes) => match str::from_utf8(bytes) {
-            Ok(text) => Value::Text(text.into()),
-            Err(_) => Value::Blob(bytes.into()),
-        },
-        ValueRef::Blob(bytes) => Value::Blob(bytes.into()),
-    }
+    Value::try_from(value)
+        .unwrap_or_else(|_| Value::Blob(value.as_bytes().unwrap_or_default().into()))
 }
 
 /// The name of the file's outbox table, if it has unread rows. An application that has changed to

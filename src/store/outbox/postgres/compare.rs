@@ -25,8 +25,8 @@ use tokio_postgres::{Client, Error, Row};
 use super::encoding::{storable, with_key, with_keys};
 use super::{BEGIN, typed};
 use crate::model::reason::{self, ReasonCode};
-use crate::store::inbox::{Record, reason_in_outbox};
-use crate::store::outbox::Compared;
+use crate::store::inbox::Record;
+use crate::store::outbox::{Compared, outbox_reason};
 
 /// Restarts the 30 s during which no agent may claim rows. A new schema normally waits only 3 s.
 /// But if an agent remembers an earlier database, the new schema replaces a lost one, and must wait
@@ -75,14 +75,6 @@ fn decide(found: Found, record: &Record, registered: bool, all_known: bool) -> S
         Found::Nothing | Found::Free if is_open && !all_known => Step::Nothing,
         Found::Nothing | Found::Free => Step::InsertAgain,
     }
-}
-
-fn outbox_reason(mine: &Record) -> Option<&str> {
-    reason_in_outbox(
-        mine.status,
-        mine.delivery.as_deref(),
-        mine.reason.as_deref(),
-    )
 }
 
 /// The outcome of one batch.
@@ -324,13 +316,9 @@ impl Comparing<'_> {
     }
 
     pub(super) async fn find(&self, client: &Client, mine: &Record) -> Result<Found, Error> {
+        let key = &mine.message.dedup_key;
         let is_taken = "SELECT coalesce(claimed_by <> $2, false) OR onceward.is_doubtful(row) FROM onceward.outbox AS row WHERE dedup_key = $1";
-        let row = typed::query_opt(
-            client,
-            &with_key(is_taken, &mine.message.dedup_key),
-            &[&mine.message.dedup_key, self.agent],
-        )
-        .await?;
+        let row = typed::query_opt(client, &with_key(is_taken, key), &[key, self.agent]).await?;
         if let Some(row) = row {
             return Ok(if row.get(0) {
                 Found::OwnedByOther
@@ -339,14 +327,9 @@ impl Comparing<'_> {
             });
         }
 
-        let key = "SELECT FROM onceward.outbox_key WHERE dedup_key = $1";
-        let key = typed::query_opt(
-            client,
-            &with_key(key, &mine.message.dedup_key),
-            &[&mine.message.dedup_key],
-        )
-        .await?;
-        Ok(if key.is_some() {
+        let is_kept = "SELECT FROM onceward.outbox_key WHERE dedup_key = $1";
+        let kept = typed::query_opt(client, &with_key(is_kept, key), &[key]).await?;
+        Ok(if kept.is_some() {
             Found::KeyOnly
         } else {
             Found::Nothing

@@ -15,7 +15,7 @@ use std::collections::BTreeSet;
 
 use regex_lite::{NoExpand, Regex};
 use tokio_postgres::types::{FromSql, Type};
-use tokio_postgres::{Client, Error};
+use tokio_postgres::{Client, Error, Row};
 
 use crate::store::inbox::BINARY_KEY_PREFIX;
 
@@ -142,6 +142,11 @@ impl<'a> FromSql<'a> for Bytes<'a> {
     fn accepts(column: &Type) -> bool {
         *column == Type::BYTEA
     }
+}
+
+/// The [`Bytes::key`] in a row's column `dedup_key`.
+pub(super) fn key_of(row: &Row) -> String {
+    row.get::<_, Bytes<'_>>("dedup_key").key()
 }
 
 /// Makes a statement undo [`Bytes::key`] for its parameter `$number`, which is the array `keys`.

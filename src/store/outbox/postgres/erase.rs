@@ -1,6 +1,6 @@
 //! Finds and wipes one customer's rows in a shared outbox.
 
-use super::encoding::{Bytes, as_bytes, storable, with_keys};
+use super::encoding::{as_bytes, key_of, storable, with_keys};
 use super::insert::commit_durably;
 use super::people::SharedRow;
 use super::requests::has_table;
@@ -8,8 +8,9 @@ use super::{BEGIN, Server, typed};
 use crate::model::reason::ReasonCode;
 use crate::model::recipient::RecipientSearch;
 use crate::store::db::DbError;
+use crate::store::inbox::Record;
 use crate::store::inbox::privacy::erase::cancel_reason;
-use crate::store::inbox::{Record, reason_in_outbox};
+use crate::store::outbox::outbox_reason;
 
 /// An SQL condition that is true if `text` may match a recipient search for `needle`. It is also
 /// true for non-ASCII text with few ASCII digits, because that may have digits in another script.
@@ -73,7 +74,7 @@ impl Server {
 
             Ok(rows
                 .iter()
-                .map(|row| (row.get::<_, Bytes<'_>>("dedup_key").key(), row.get("id")))
+                .map(|row| (key_of(row), row.get("id")))
                 .collect())
         })
     }
@@ -81,18 +82,12 @@ impl Server {
     /// Writes the final status of one of `this` agent's rows. It is needed while the agent is
     /// stopped, because no relay runs then.
     pub(crate) fn finish_own(&mut self, record: &Record, this: &str) -> Result<(), DbError> {
-        let reason = reason_in_outbox(
-            record.status,
-            record.delivery.as_deref(),
-            record.reason.as_deref(),
-        );
-
         self.transaction(async |client| {
             let sql = "UPDATE onceward.outbox SET status = $3, reason = $4, updated_at_ms = $5
                         WHERE message_id = $1 AND claimed_by = $2 AND status = 'PUBLISHED'";
             let id = record.message.message_id.as_str();
             let status = record.status.as_str();
-            let reason = storable(client, [reason]).await?.remove(0);
+            let reason = storable(client, [outbox_reason(record)]).await?.remove(0);
             typed::execute(
                 client,
                 sql,

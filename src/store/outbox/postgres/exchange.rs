@@ -2,7 +2,8 @@
 
 use super::early::EarlyRows;
 use super::encoding::{storable, with_keys};
-use super::{BEGIN, IS_KNOWN, MESSAGE, PostgresOutbox, aside, patterns, read, typed};
+use super::typed::{self, Values};
+use super::{BEGIN, IS_KNOWN, MESSAGE, PostgresOutbox, aside, patterns, read};
 use crate::model::message::MessageId;
 use crate::model::reason::markers;
 use crate::store::db::DbError;
@@ -216,43 +217,41 @@ async fn claim(
     early: &EarlyRows,
 ) -> Result<Vec<Row>, tokio_postgres::Error> {
     let (kinds, destinations) = patterns(wanted.routes);
-    let rows = typed::query(
-        client,
-        &format!(
-            "SELECT {} FROM onceward.claim($1, $2, $3, $4, $5, $6)",
-            *MESSAGE
-        ),
-        &[
-            agent,
-            &i64::from(wanted.most),
-            &wanted.advertising,
-            &kinds,
-            &destinations,
-            &wanted.busy,
-        ],
-    )
-    .await?;
+    let most = i64::from(wanted.most);
+    let values: Values<'_> = &[
+        agent,
+        &most,
+        &wanted.advertising,
+        &kinds,
+        &destinations,
+        &wanted.busy,
+    ];
+
+    let sql = format!(
+        "SELECT {} FROM onceward.claim($1, $2, $3, $4, $5, $6)",
+        *MESSAGE
+    );
+    let rows = typed::query(client, &sql, values).await?;
     let mut rows: Vec<Row> = rows.iter().map(read).collect::<Result<_, _>>()?;
 
     // Only a full claim leaves a backlog behind. A larger one repeats claims that are not ingested
     // yet, and must not grow.
     if rows.len() == wanted.most as usize {
         let priority = rows.iter().map(|row| i64::from(row.message.priority)).max();
-        rows.extend(claim_close_deadlines(client, agent, wanted, priority).await?);
+        rows.extend(claim_close_deadlines(client, values, priority).await?);
     }
     early.claim(client, agent, &mut rows).await?;
     Ok(rows)
 }
 
 /// Also claims the rows of at least this priority that could expire behind the backlog, so that the
-/// inbox can send them first. Call it after `onceward.claim`, whose lock serializes claims.
+/// inbox can send them first. Call it after `onceward.claim`, whose lock serializes claims, with
+/// that function's arguments.
 async fn claim_close_deadlines(
     client: &tokio_postgres::Client,
-    agent: &String,
-    wanted: &Wanted<'_>,
+    claim_values: Values<'_>,
     priority: Option<i64>,
 ) -> Result<Vec<Row>, tokio_postgres::Error> {
-    let (kinds, destinations) = patterns(wanted.routes);
     let sql = format!(
         "WITH now AS MATERIALIZED (SELECT onceward.now_ms() AS ms WHERE onceward.all_known()),
          close AS MATERIALIZED (
@@ -272,19 +271,6 @@ async fn claim_close_deadlines(
         *MESSAGE
     );
 
-    let rows = typed::query(
-        client,
-        &sql,
-        &[
-            agent,
-            &i64::from(wanted.most),
-            &wanted.advertising,
-            &kinds,
-            &destinations,
-            &wanted.busy,
-            &priority,
-        ],
-    )
-    .await?;
+    let rows = typed::query(client, &sql, &[claim_values, &[&priority]].concat()).await?;
     rows.iter().map(read).collect()
 }

@@ -103,10 +103,7 @@ pub(super) fn retire_job(server: &mut Server, this: &str, name: &str) -> Result<
         .into_iter()
         .filter(|(_, job)| job.name == name);
     let keys = Vec::from_iter(retired.map(|(key, _)| key));
-    server.transaction(async |client| {
-        typed::execute(client, DELETE, &[&keys]).await?;
-        Ok(())
-    })
+    server.commit(DELETE, &[&keys]).map(drop)
 }
 
 /// The jobs of the other agents, living or lost, each with the key of its row.

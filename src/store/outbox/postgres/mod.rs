@@ -236,14 +236,10 @@ impl Outbox for PostgresOutbox {
     }
 
     fn wait(&mut self, longest: Duration) {
-        let wait = longest.min(POLL);
-        let timeout = Timespec {
-            tv_sec: wait.as_secs() as i64,
-            tv_nsec: i64::from(wait.subsec_nanos()),
-        };
+        let timeout = Timespec::try_from(longest.min(POLL)).ok();
 
         let mut fds = [PollFd::new(self.waker.fd(), PollFlags::IN)];
-        if poll(&mut fds, Some(&timeout)).unwrap_or(0) > 0 {
+        if poll(&mut fds, timeout.as_ref()).unwrap_or(0) > 0 {
             self.waker.drain();
         }
     }

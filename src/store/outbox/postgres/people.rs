@@ -1,6 +1,6 @@
 //! Operator queries and actions on a shared outbox.
 
-use super::encoding::{Bytes, as_bytes, storable, with_keys};
+use super::encoding::{as_bytes, key_of, storable, with_keys};
 use super::erase::may_match;
 use super::row::text;
 use super::typed::{self, Values};
@@ -85,10 +85,7 @@ impl Server {
             "SELECT {key} FROM onceward.outbox WHERE claimed_by = $1 AND status = 'PUBLISHING' LIMIT $2"
         );
         let rows = self.ask(&sql, &[&this, &i64::from(limit)])?;
-        Ok(rows
-            .iter()
-            .map(|row| row.get::<_, Bytes<'_>>(0).key())
-            .collect())
+        Ok(rows.iter().map(key_of).collect())
     }
 
     /// The message with this id or key.
@@ -230,7 +227,7 @@ impl Server {
             .map(|row| {
                 (
                     row.get("id"),
-                    row.get::<_, Bytes<'_>>("dedup_key").key(),
+                    key_of(row),
                     row.get("message_id"),
                     row.get("status"),
                 )

@@ -47,7 +47,10 @@ pub(super) fn report_log(server: &mut Server) -> Result<Option<ReportLog>, DbErr
 }
 
 /// Appends the entries that the log lacks, and publishes the opt-outs that follow from them.
-pub(super) fn append(server: &mut Server, entries: &[LogEntry]) -> Result<(), DbError> {
+pub(super) fn append_to_report_log(
+    server: &mut Server,
+    entries: &[LogEntry],
+) -> Result<(), DbError> {
     let column = |value: fn(&LogEntry) -> String| entries.iter().map(value).collect::<Vec<_>>();
     let digests = column(|entry| hash(&entry.identity()));
     let subjects = column(|entry| hash(entry.subject()));

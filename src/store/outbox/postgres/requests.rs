@@ -9,7 +9,7 @@
 
 use tokio_postgres::{Client, Error, Row};
 
-use super::encoding::{Bytes, as_bytes, storable, with_keys};
+use super::encoding::{Bytes, as_bytes, key_of, storable, with_keys};
 use super::typed::{self, Parameter, Values};
 use super::{BEGIN, POLL, PostgresOutbox, Server, early};
 use crate::base::clock;
@@ -76,7 +76,7 @@ impl RequestTable for PostgresOutbox {
             let key = as_bytes(&["dedup_key"]);
             let lock = format!("SELECT {key} FROM onceward.outbox WHERE dedup_key = ANY ($2) AND claimed_by = $1 FOR UPDATE SKIP LOCKED");
             let rows = typed::query(client, &with_keys(&lock, 2, &keys), &[agent, &keys]).await?;
-            let ours: Vec<String> = rows.iter().map(|row| row.get::<_, Bytes<'_>>(0).key()).collect();
+            let ours: Vec<String> = rows.iter().map(key_of).collect();
 
             let revisions: Vec<_> = revisions
                 .iter()
@@ -218,7 +218,7 @@ impl Server {
         let read = |row: &Row| AnsweredCancel {
             row: row.get("id"),
             request_id: row.get("request_id"),
-            dedup_key: row.get::<_, Bytes<'_>>("dedup_key").key(),
+            dedup_key: key_of(row),
             message_id: row.get("message_id"),
             answered_at_ms: row.get::<_, Option<i64>>("answered_at_ms").unwrap_or(0),
         };

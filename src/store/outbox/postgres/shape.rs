@@ -72,66 +72,46 @@ fn read_statement(sql: &str, statement: &[Token]) -> Vec<Expected> {
         .windows(4)
         .find(|part| part[..2] == ["on", "onceward"])
         .map_or("", |part| part[3]);
-    let single = |kind, table, name, definition, repair| {
-        vec![Expected {
-            object: Object::new(kind, table, name),
-            definition,
-            repair,
-        }]
-    };
+    let create = format!("CREATE {text}");
+    let replace = format!("CREATE OR REPLACE {text}");
 
-    match *rest {
+    let mut columns = Vec::new();
+    let (object, definition, repair) = match *rest {
         ["table", "onceward", ".", name, ..] => {
-            let mut objects = single(
-                Kind::Table,
-                name,
-                name,
-                String::new(),
-                format!("CREATE {text}"),
-            );
-            objects.extend(
-                sql_text::list_items(statement)
-                    .iter()
-                    .flat_map(|item| read_column(sql, name, item)),
-            );
-            objects
+            for item in sql_text::list_items(statement) {
+                columns.extend(read_column(sql, name, item));
+            }
+            (Object::table(name), String::new(), create)
         }
-        ["view", "onceward", ".", name, ..] => single(
-            Kind::View,
-            "",
-            name,
-            String::new(),
-            format!("CREATE OR REPLACE {text}"),
-        ),
+        ["view", "onceward", ".", name, ..] => {
+            (Object::new(Kind::View, "", name), String::new(), replace)
+        }
         ["function", "onceward", ".", name, ..] => {
             let body = rest
                 .iter()
                 .find(|word| word.starts_with("$$"))
                 .map_or("", |body| body.trim_matches('$'));
-            single(
-                Kind::Function,
-                "",
-                name,
-                function(body, rest.contains(&"definer")),
-                format!("CREATE OR REPLACE {text}"),
-            )
+            let definition = function(body, rest.contains(&"definer"));
+            (Object::new(Kind::Function, "", name), definition, replace)
         }
-        ["index", name, ..] => single(
-            Kind::Index,
-            table,
-            name,
-            index(text),
-            format!("DROP INDEX IF EXISTS onceward.{name};\nCREATE {text}"),
+        ["index", name, ..] => {
+            let repair = format!("DROP INDEX IF EXISTS onceward.{name};\n{create}");
+            (Object::new(Kind::Index, table, name), index(text), repair)
+        }
+        ["trigger", name, ..] => (
+            Object::new(Kind::Trigger, table, name),
+            trigger(&create),
+            create,
         ),
-        ["trigger", name, ..] => single(
-            Kind::Trigger,
-            table,
-            name,
-            trigger(&format!("CREATE {text}")),
-            format!("CREATE {text}"),
-        ),
-        _ => Vec::new(),
-    }
+        _ => return Vec::new(),
+    };
+
+    let created = Expected {
+        object,
+        definition,
+        repair,
+    };
+    std::iter::once(created).chain(columns).collect()
 }
 
 /// Parses a column definition into the column and its unique constraint, if any. DEFAULT must be

@@ -42,21 +42,22 @@ impl SharedStore for Server {
         Box::new(Server::with_patience(*self, timeout))
     }
 
-    fn in_region(self: Box<Self>, region: Region) -> Box<dyn SharedStore> {
-        Box::new(Server::in_region(*self, region))
+    fn in_region(mut self: Box<Self>, region: Region) -> Box<dyn SharedStore> {
+        self.region = region;
+        self
     }
 
     fn into_outbox(
-        self: Box<Self>,
+        mut self: Box<Self>,
         agent: &str,
         settings: &Settings,
         waker: Waker,
     ) -> Box<dyn Outbox> {
         let agent = name_there(agent, &self.settings.name);
         let own = own_path(&settings.agent.state_dir);
-        let server = Server::in_region(*self, settings.agent.region);
+        self.region = settings.agent.region;
 
-        let mut outbox = PostgresOutbox::new(server, agent, own, waker, settings.retention.keys);
+        let mut outbox = PostgresOutbox::new(*self, agent, own, waker, settings.retention.keys);
         outbox.is_production = settings.agent.is_production();
         outbox.lines.patience = settings.alert.backlog_age;
         outbox.opt_outs.use_index(&settings.agent);
@@ -89,10 +90,6 @@ impl SharedStore for Server {
         longest: Duration,
     ) -> Result<Reassigned, DbError> {
         Server::reassign(self, &from.to_owned(), &to.to_owned(), last_seen, longest)
-    }
-
-    fn append_to_report_log(&mut self, entries: &[LogEntry]) -> Result<(), DbError> {
-        reports::append(self, entries)
     }
 
     forward! {
@@ -141,6 +138,7 @@ impl SharedStore for Server {
         pause => confirm_pauses(this: &str, orders: &[PauseOrder]) -> ();
         pause => unconfirmed_agents(revision: i64) -> Vec<String>;
         reports => report_log() -> Option<ReportLog>;
+        reports => append_to_report_log(entries: &[LogEntry]) -> ();
         reports => reports_after(position: i64) -> ReportPage;
         reports => reports_about(ids: &[&str]) -> Vec<SharedReport>;
     }

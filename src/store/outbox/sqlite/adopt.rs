@@ -3,33 +3,34 @@
 
 use std::path::Path;
 
-use rusqlite::{TransactionBehavior, params};
+use rusqlite::params;
 
-use super::owner::{BIND, Binding};
-use super::{MESSAGE, OutboxFile, notes, read, requests};
+use super::owner::BIND;
+use super::{MESSAGE, OutboxFile, notes, read_with_id, requests};
 use crate::model::lifecycle::Status;
 use crate::model::message::MessageId;
 use crate::model::reason::{self, Holds, ReasonCode};
 use crate::model::revision::Revision;
-use crate::store::db::{DbError, Lossy, Use, from_row};
+use crate::store::db::{DbError, Lossy, from_row};
 use crate::store::inbox::actions::requests::{AnsweredCancel, OutboxRequest};
 use crate::store::inbox::recovery::adopt::{AdoptedRow, RowState};
 use crate::store::inbox::{InitialStatus, RESTORE_TOKEN};
 use crate::store::outbox::requests::time_of_log_row;
-use crate::store::outbox::{Place, Row, Source};
+use crate::store::outbox::{Row, Source};
 
 /// The agent that owns a file, if any. Fails if the file was added under another source name.
 pub(crate) fn served_by(source: &Source) -> Result<Option<String>, DbError> {
-    let outbox = OutboxFile::open(&source.path, Use::Application)?;
-    let binding = Binding::read(&outbox).map_err(|error| DbError::new(&source.path, error))?;
+    let (name, served_by) = OutboxFile::with(&source.path, |outbox| {
+        Ok((outbox.meta("name")?, outbox.meta("served_by")?))
+    })?;
 
-    if let Some(name) = binding.name
+    if let Some(name) = name
         && name != source.name
     {
         let why = format!("was added as the source {name:?}");
         return Err(DbError::unusable(&source.path, why));
     }
-    Ok(binding.served_by)
+    Ok(served_by)
 }
 
 /// The token that pairs this file with the inbox of the same restore, if it has one.
@@ -51,7 +52,7 @@ pub(crate) fn states_after(
 
     OutboxFile::with(path, |outbox| {
         let read_with_state = |columns: &rusqlite::Row<'_>| {
-            let row = read(columns, Place::Outbox(columns.get("id")?))?;
+            let row = read_with_id(columns)?;
             let status: String = columns.lossy("status")?;
             let reason: Option<String> = columns.lossy("reason")?;
 
@@ -152,7 +153,7 @@ pub(crate) fn change_ids(path: &Path, ids: &[NewId]) -> Result<(), DbError> {
     }
 
     OutboxFile::with(path, |outbox| {
-        let tx = outbox.transaction_with_behavior(TransactionBehavior::Immediate)?;
+        let tx = outbox.write_transaction()?;
         tx.as_agent(|| {
             for id in ids {
                 change_id(&tx, id)?;

@@ -3,15 +3,15 @@
 use rusqlite::types::Value;
 use rusqlite::{Connection, OptionalExtension, TransactionBehavior, params, params_from_iter};
 
-use super::{MESSAGE, read};
+use super::{MESSAGE, read_with_id};
 use crate::model::message::Message;
 use crate::model::recipient::Region;
 use crate::store::db::{Lossy, dropped_sync};
 use crate::store::inbox::Filter;
 use crate::store::inbox::lists::batches::{Member, MemberQuery};
 use crate::store::inbox::record::list_keys::row_id;
+use crate::store::outbox::Row;
 use crate::store::outbox::batches::Definition;
-use crate::store::outbox::{Place, Row};
 
 const INSERT: &str = "INSERT INTO outbox (dedup_key, kind, recipient, payload, class, destination, priority, not_before_ms, created_at_ms,
                                      expires_at_ms, message_id)
@@ -119,7 +119,7 @@ pub(crate) fn rows(outbox: &Connection, ids: &[i64]) -> rusqlite::Result<Vec<Row
 
     outbox
         .prepare_cached(&select)?
-        .query_map([ids], |row| read(row, Place::Outbox(row.get("id")?)))?
+        .query_map([ids], read_with_id)?
         .collect()
 }
 
@@ -135,7 +135,7 @@ pub(crate) fn with_key(
     outbox
         .prepare_cached(&select)?
         .query_row([key], |row| {
-            let message = read(row, Place::Outbox(row.get("id")?))?.message;
+            let message = read_with_id(row)?.message;
             Ok((message, row.get("is_waiting")?))
         })
         .optional()

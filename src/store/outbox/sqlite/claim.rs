@@ -15,7 +15,7 @@
 use std::collections::BTreeSet;
 
 use super::row::read_copied;
-use super::{MESSAGE, OutboxFile, read};
+use super::{MESSAGE, OutboxFile, read, read_with_id};
 use crate::store::outbox::{Place, Row};
 
 /// The first format version with the indexes `outbox_queue` and `outbox_line`. Earlier outboxes are
@@ -61,7 +61,11 @@ fn mark_and_read(tx: &OutboxFile, ids: &BTreeSet<i64>) -> rusqlite::Result<Vec<R
     let mut select = tx.prepare_cached(&format!(
         "SELECT id, message_id, {MESSAGE}, reason FROM outbox WHERE id BETWEEN ?1 AND ?2 ORDER BY id"
     ))?;
-    let read_row = if tx.is_mirror() { read_copied } else { read };
+    let read_row = if tx.is_mirror() {
+        read_copied
+    } else {
+        read_with_id
+    };
 
     // A backlog mostly has consecutive ids, which share one statement and its journal.
     let ids = Vec::from_iter(ids.iter().copied());
@@ -70,7 +74,7 @@ fn mark_and_read(tx: &OutboxFile, ids: &BTreeSet<i64>) -> rusqlite::Result<Vec<R
         let range = [run[0], run[run.len() - 1]];
         mark.execute(range)?;
 
-        for row in select.query_map(range, |row| read_row(row, Place::Outbox(row.get("id")?)))? {
+        for row in select.query_map(range, read_row)? {
             rows.push(row?);
         }
     }

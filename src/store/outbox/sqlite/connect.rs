@@ -51,7 +51,7 @@ impl SqliteOutbox {
         let path = &self.source.path;
         let failed = |error| DbError::new(path, error);
         if let Some(place) = &self.place {
-            place.check().map_err(|why| DbError::unusable(path, why))?;
+            place.require()?;
         }
         let purpose = match self.role {
             Role::Own | Role::Mirror => Use::Own,

@@ -5,11 +5,11 @@ use std::path::Path;
 
 use rusqlite::{OptionalExtension, Result};
 
-use super::{MESSAGE, OutboxFile, key, read, shape};
+use super::{MESSAGE, OutboxFile, key, read_with_id, shape};
 use crate::store::db::migrate::OUTBOX;
 use crate::store::db::{DbError, RawText};
+use crate::store::outbox::Row;
 use crate::store::outbox::drift::{Drift, Kind};
-use crate::store::outbox::{Place, Row};
 
 /// Detects drift, and caches the result: an application's file is reopened and checked for every
 /// poll.
@@ -101,9 +101,7 @@ pub(super) fn rows_with_keys(file: &OutboxFile, keys: &[&str]) -> Result<Vec<Row
     for key in keys {
         let bytes = key::original_bytes(key);
         let text = bytes.as_deref().map(key::as_text);
-        let found = select.query_row((key, text, &bytes), |row| {
-            read(row, Place::Outbox(row.get("id")?))
-        });
+        let found = select.query_row((key, text, &bytes), read_with_id);
         rows.extend(found.optional()?);
     }
     Ok(rows)

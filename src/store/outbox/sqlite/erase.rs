@@ -1,16 +1,16 @@
 //! Finds and wipes one customer's rows directly. The relay would wipe only the rows that the inbox
 //! knows, and only later.
 
-use rusqlite::{OptionalExtension, TransactionBehavior, params};
+use rusqlite::{OptionalExtension, params};
 
 use super::{MESSAGE, OutboxFile, check_owner, notes, read};
 use crate::model::fingerprint;
 use crate::model::message::Message;
 use crate::model::recipient::RecipientSearch;
 use crate::store::db::{self, DbError, Lossy, Use};
+use crate::store::inbox::Record;
 use crate::store::inbox::privacy::erase::{NOT_ERASED, is_customers};
-use crate::store::inbox::{Record, reason_in_outbox};
-use crate::store::outbox::{Place, Source};
+use crate::store::outbox::{Place, Source, outbox_reason};
 
 /// Rows per read, so that an application without a WAL can write in between.
 const PAGE_ROWS: u32 = 5_000;
@@ -82,9 +82,7 @@ impl Eraser {
         rows: &[CustomerRow],
         erased: &[Option<Record>],
     ) -> rusqlite::Result<()> {
-        let tx = self
-            .0
-            .transaction_with_behavior(TransactionBehavior::Immediate)?;
+        let tx = self.0.write_transaction()?;
         tx.as_agent(|| self.wipe_rows(rows, erased))?;
         tx.commit()
     }
@@ -106,11 +104,7 @@ impl Eraser {
 
     /// Gives an unfinished row the status of its erased message.
     fn finish_row(&self, id: i64, record: &Record) -> rusqlite::Result<()> {
-        let reason = reason_in_outbox(
-            record.status,
-            record.delivery.as_deref(),
-            record.reason.as_deref(),
-        );
+        let reason = outbox_reason(record);
         let message_id = &record.message.message_id;
 
         let update = format!(

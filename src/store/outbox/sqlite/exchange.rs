@@ -3,8 +3,6 @@
 
 use std::time::Instant;
 
-use rusqlite::TransactionBehavior;
-
 use super::file::OutboxTransaction;
 use super::write_back::write_back;
 use super::{Durability, OutboxFile, Role, SqliteOutbox, claim, look, owner, pace, requests};
@@ -116,7 +114,7 @@ pub(super) fn begin_write(
         file.set_durability(durability)?;
     }
 
-    file.transaction_with_behavior(TransactionBehavior::Immediate)
+    file.write_transaction()
 }
 
 /// Whether a request is unanswered, or an opt-out has changed since the last glance.

@@ -218,10 +218,12 @@ impl OutboxFile {
         self.prepare(sql)?.query_row(values, read)
     }
 
-    pub(crate) fn transaction_with_behavior(
-        &self,
-        behavior: TransactionBehavior,
-    ) -> Result<OutboxTransaction<'_>> {
+    /// Begins a transaction that has the write lock.
+    pub(crate) fn write_transaction(&self) -> Result<OutboxTransaction<'_>> {
+        self.begin(TransactionBehavior::Immediate)
+    }
+
+    fn begin(&self, behavior: TransactionBehavior) -> Result<OutboxTransaction<'_>> {
         Ok(OutboxTransaction {
             file: self,
             transaction: Transaction::begin(&self.connection, behavior)?,
@@ -230,7 +232,7 @@ impl OutboxFile {
 
     /// Begins a read transaction.
     pub(crate) fn snapshot(&self) -> Result<OutboxTransaction<'_>> {
-        self.transaction_with_behavior(TransactionBehavior::Deferred)
+        self.begin(TransactionBehavior::Deferred)
     }
 }
 

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use onceward_client::TableName;
-use rusqlite::{Result, TransactionBehavior};
+use rusqlite::Result;
 
 use super::drift::Detector;
 use super::owner::BIND;
@@ -55,9 +55,7 @@ pub(crate) fn install_as(
         ));
     }
 
-    let tx = file
-        .transaction_with_behavior(TransactionBehavior::Immediate)
-        .map_err(failed)?;
+    let tx = file.write_transaction().map_err(failed)?;
     let installed = create_and_bind(&tx, source, agent).map_err(failed)?;
     if installed.owner.is_some()
         && let Some(known) = tx.meta("name").map_err(failed)?

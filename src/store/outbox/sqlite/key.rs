@@ -23,10 +23,7 @@ pub(in crate::store::outbox) fn read(value: ValueRef<'_>) -> Option<String> {
 /// The bytes that [`read`] has encoded in an inbox key. `None` if the key is plain text.
 pub(super) fn original_bytes(key: &str) -> Option<Vec<u8>> {
     let digits = key.strip_prefix(BINARY_KEY_PREFIX)?.split('#').next()?;
-    (0..digits.len())
-        .step_by(2)
-        .map(|at| u8::from_str_radix(digits.get(at..at + 2)?, 16).ok())
-        .collect()
+    hex::decode(digits).ok()
 }
 
 /// Binds bytes as TEXT. An application may have stored them as TEXT or as a BLOB, which SQLite

@@ -6,7 +6,7 @@
 use std::path::Path;
 
 use onceward_client::TableName;
-use rusqlite::{Result, TransactionBehavior};
+use rusqlite::Result;
 
 use super::drift::Detector;
 use super::{OutboxFile, install, key, repair, shape};
@@ -55,7 +55,7 @@ impl Migration<'_> {
             }
 
             file.execute_batch(NO_CASCADE)?;
-            let tx = file.transaction_with_behavior(TransactionBehavior::Immediate)?;
+            let tx = file.write_transaction()?;
             // Another process may have changed the file before we had the lock.
             let (drift, statements) = self.plan(&tx)?;
             tx.connection()

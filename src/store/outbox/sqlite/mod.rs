@@ -81,7 +81,7 @@ pub use self::owner::bind;
 pub(super) use self::owner::check_owner;
 use self::pace::Pace;
 pub(super) use self::row::MESSAGE;
-use self::row::read;
+use self::row::{read, read_with_id};
 use self::watch::Watch;
 use super::drift::Drift;
 use super::follow::files;

@@ -20,31 +20,15 @@ pub fn bind(connection: &Connection, name: &str, agent: &str) -> rusqlite::Resul
     Ok(())
 }
 
-/// What a file records about its owner. A value is `None` if it was never set, or was lost.
-pub(super) struct Binding {
-    /// The source name.
-    pub(super) name: Option<String>,
-    /// The agent id.
-    pub(super) served_by: Option<String>,
-}
-
-impl Binding {
-    pub(super) fn read(file: &OutboxFile) -> rusqlite::Result<Self> {
-        Ok(Self {
-            name: file.meta("name")?,
-            served_by: file.meta("served_by")?,
-        })
-    }
-}
-
 /// Fails if the file was added under another name, or belongs to another agent.
 pub(in crate::store::outbox) fn check_owner(
     file: &OutboxFile,
     source: &Source,
     agent: &str,
 ) -> Result<(), DbError> {
-    let Binding { name, served_by } =
-        Binding::read(file).map_err(|error| DbError::new(&source.path, error))?;
+    let failed = |error| DbError::new(&source.path, error);
+    let name = file.meta("name").map_err(failed)?;
+    let served_by = file.meta("served_by").map_err(failed)?;
 
     if name.as_deref() != Some(source.name.as_str()) {
         let name = name.as_deref().unwrap_or("-");

@@ -73,10 +73,15 @@ pub(super) fn read(row: &SqlRow<'_>, place: Place) -> rusqlite::Result<Row> {
     })
 }
 
-/// Like [`read`], for a new row of a mirror. Its `reason` has the holds and the fault that were
+/// Like [`read`], for a row of `outbox` that was selected with its `id`.
+pub(super) fn read_with_id(row: &SqlRow<'_>) -> rusqlite::Result<Row> {
+    read(row, Place::Outbox(row.get("id")?))
+}
+
+/// Like [`read_with_id`], for a new row of a mirror. Its `reason` has the holds and the fault that were
 /// found when it was copied.
-pub(super) fn read_copied(row: &SqlRow<'_>, place: Place) -> rusqlite::Result<Row> {
-    let mut copied = read(row, place)?;
+pub(super) fn read_copied(row: &SqlRow<'_>) -> rusqlite::Result<Row> {
+    let mut copied = read_with_id(row)?;
     let Some(stored) = row.lossy::<Option<String>>("reason")? else {
         return Ok(copied);
     };

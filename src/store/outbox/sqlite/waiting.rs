@@ -7,11 +7,11 @@ use rusqlite::params_from_iter;
 use rusqlite::types::Value;
 
 use super::claim::PRIORITY_VERSION;
-use super::{MESSAGE, OutboxFile, key, read};
+use super::{MESSAGE, OutboxFile, key, read_with_id};
 use crate::model::recipient::Region;
 use crate::store::db::{DbError, Lossy};
 use crate::store::inbox::Filter;
-use crate::store::outbox::{Place, Row};
+use crate::store::outbox::Row;
 
 /// How many rows at the front of the queue may be in the inbox without being marked PUBLISHED.
 const CLAIMED_MAX: u32 = 512;
@@ -76,29 +76,19 @@ pub(crate) fn list_before(
     before: i64,
     limit: u32,
 ) -> Result<Vec<Row>, DbError> {
-    OutboxFile::with(path, |outbox| {
-        matching(outbox, region, filter, before, limit)
-    })
-}
-
-fn matching(
-    outbox: &OutboxFile,
-    region: Region,
-    filter: &Filter,
-    before: i64,
-    limit: u32,
-) -> rusqlite::Result<Vec<Row>> {
     let mut values: Vec<Value> = vec![limit.into(), before.into()];
     let mut conditions = filter.conditions(&mut values);
     if let Some(since_ms) = filter.since_ms {
         values.push(since_ms.into());
         conditions.push_str(&format!(" AND created_at_ms >= ?{}", values.len()));
     }
-    filter.prepare(outbox.connection(), region)?;
 
     // The plus signs keep SQLite from reading every finished row in the order of `id`.
     let and = format!("AND +id < ?2 {conditions} ORDER BY +id DESC LIMIT ?1");
-    find(outbox, &and, values)
+    OutboxFile::with(path, |outbox| {
+        filter.prepare(outbox.connection(), region)?;
+        find(outbox, &and, values)
+    })
 }
 
 /// The waiting row with this message id or key.
@@ -139,9 +129,7 @@ fn find(outbox: &OutboxFile, and: &str, values: Vec<Value>) -> rusqlite::Result<
 
     outbox
         .prepare(&select)?
-        .query_map(params_from_iter(values), |row| {
-            read(row, Place::Outbox(row.get("id")?))
-        })?
+        .query_map(params_from_iter(values), read_with_id)?
         .collect()
 }
 

@@ -187,10 +187,7 @@ impl Watch {
     fn wait_until(&mut self, deadline: Instant) -> Ending {
         loop {
             let left = deadline.saturating_duration_since(Instant::now());
-            let timeout = Timespec {
-                tv_sec: left.as_secs() as i64,
-                tv_nsec: i64::from(left.subsec_nanos()),
-            };
+            let timeout = Timespec::try_from(left).ok();
 
             let mut fds = vec![PollFd::new(self.waker.fd(), PollFlags::IN)];
             fds.extend(
@@ -198,7 +195,7 @@ impl Watch {
                     .as_ref()
                     .map(|events| PollFd::new(events, PollFlags::IN)),
             );
-            let _ = poll(&mut fds, Some(&timeout));
+            let _ = poll(&mut fds, timeout.as_ref());
             let is_woken = !fds[0].revents().is_empty();
             let has_events = fds
                 .get(1)

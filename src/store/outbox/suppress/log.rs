@@ -87,13 +87,9 @@ pub(crate) fn read(
         let row = OptOutRow::read(row)?;
         match action.as_deref() {
             Some("ADD") => batch.changes.push(Change::Add(Entry::new(row, regions))),
-            Some("DELETE") => batch.changes.push(Change::Remove {
+            Some(removal @ ("DELETE" | "REMOVE")) => batch.changes.push(Change::Remove {
                 row,
-                is_audited: false,
-            }),
-            Some("REMOVE") => batch.changes.push(Change::Remove {
-                row,
-                is_audited: true,
+                is_audited: removal == "REMOVE",
             }),
             _ => batch.cursor = None,
         }

@@ -70,11 +70,6 @@ impl Server {
         }
     }
 
-    pub(crate) fn in_region(mut self, region: Region) -> Self {
-        self.region = region;
-        self
-    }
-
     /// Sets the timeout of each call.
     pub fn with_patience(mut self, timeout: Duration) -> Self {
         self.timeout = timeout;

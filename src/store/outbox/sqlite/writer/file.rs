@@ -3,7 +3,7 @@
 use std::os::unix::fs::MetadataExt;
 
 use super::{OutboxFile, Writer};
-use crate::store::db::{self, DbError, Use};
+use crate::store::db::{self, DbError, FilePlace, Use};
 
 impl Writer {
     /// Returns the `kept` connection if it is still usable, or else a new one.
@@ -29,11 +29,6 @@ impl Writer {
     /// Fails if the agent's file, or one of its side files, was moved or replaced. Opening the new
     /// file would apply the old WAL to it.
     pub(super) fn check_place(&self) -> Result<(), DbError> {
-        let Some(place) = &self.place else {
-            return Ok(());
-        };
-        place
-            .check()
-            .map_err(|why| DbError::unusable(&self.path, why))
+        self.place.as_ref().map_or(Ok(()), FilePlace::require)
     }
 }
