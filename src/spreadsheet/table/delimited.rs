@@ -12,7 +12,7 @@ use csv::{ReaderBuilder, StringRecord};
 use super::sheet::{Flaw, Sheet, Shown, Usage};
 use crate::base::text::limits::{self, invalid};
 use crate::base::text::lines::{Line, LineError, Lines};
-use crate::base::text::pattern::captures;
+use crate::base::text::pattern::is_match;
 
 /// The possible separators. In a tie the later one wins, because it is less likely to be part of a
 /// cell.
@@ -24,12 +24,10 @@ const UNCLOSED_QUOTES_MAX: usize = 100;
 
 pub(super) fn read(input: impl Read) -> io::Result<Sheet> {
     let text = decode(input)?;
-    if captures!(
+    if is_match!(
         r"^(?i)\s*(<(\?xml|!doctype|html|head|meta|style|table)|%pdf|\{\\rtf|mime-version)",
         &text
-    )
-    .is_some()
-    {
+    ) {
         return Err(not_a_table());
     }
 
@@ -45,9 +43,7 @@ pub(super) fn read(input: impl Read) -> io::Result<Sheet> {
     let mut rest = &*body;
     let mut parser = Parser {
         separator,
-        row: 0,
-        sheet: Sheet::default(),
-        usage: Usage::default(),
+        ..Parser::default()
     };
     for _ in 0..=UNCLOSED_QUOTES_MAX {
         rest = parser.read_records(rest)?;
@@ -207,12 +203,13 @@ fn joins_rows(record: &StringRecord, raw: &str, separator: char) -> bool {
         return false;
     }
 
-    let is_number = |field: &str| captures!(r"^[+(']*\d[-\d ().]{7,}$", field.trim()).is_some();
+    let is_number = |field: &str| is_match!(r"^[+(']*\d[-\d ().]{7,}$", field.trim());
     let mut lines = raw.lines().map(|line| line.split(separator).map(is_number));
     let first: Vec<bool> = lines.next().into_iter().flatten().collect();
     lines.any(|line| line.zip(&first).any(|(here, above)| here && *above))
 }
 
+#[derive(Default)]
 struct Parser {
     separator: u8,
     row: u32,

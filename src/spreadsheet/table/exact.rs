@@ -23,25 +23,37 @@ pub(crate) enum Format {
 pub(crate) fn read(bytes: &[u8], format: Format) -> io::Result<Sheet> {
     limits::UPLOAD.check("the output", bytes.len() as u64)?;
     let text = String::from_utf8_lossy(bytes);
-    let mut table = Table::default();
-    table.sheet.is_exact = true;
+    let mut sheet = Sheet::default();
+    sheet.is_exact = true;
+
+    let mut usage = Usage::default();
+    let mut push_row = |row, cells: &mut dyn Iterator<Item = String>| -> io::Result<()> {
+        let mut width = 0;
+        for cell in cells {
+            let text = cell.replace("\r\n", "\n").replace('\r', "\n");
+            sheet.push(row, width, &text, &mut usage)?;
+            width += 1;
+        }
+        sheet.set_width(row, width);
+        Ok(())
+    };
 
     match format {
         Format::Csv => {
             let mut reader = ReaderBuilder::new()
                 .has_headers(false)
                 .from_reader(text.as_bytes());
-            for record in reader.records() {
-                table.push_row(record?.iter().map(str::to_owned))?;
+            for (row, record) in (1..).zip(reader.records()) {
+                push_row(row, &mut record?.iter().map(str::to_owned))?;
             }
         }
         Format::EscapedTabs => {
-            for line in text.split_terminator('\n') {
-                table.push_row(line.split('\t').map(unescape))?;
+            for (row, line) in (1..).zip(text.split_terminator('\n')) {
+                push_row(row, &mut line.split('\t').map(unescape))?;
             }
         }
     }
-    Ok(table.sheet)
+    Ok(sheet)
 }
 
 fn unescape(cell: &str) -> String {
@@ -64,28 +76,6 @@ fn unescape(cell: &str) -> String {
         });
     }
     text
-}
-
-#[derive(Default)]
-struct Table {
-    sheet: Sheet,
-    rows: u32,
-    usage: Usage,
-}
-
-impl Table {
-    fn push_row(&mut self, cells: impl Iterator<Item = String>) -> io::Result<()> {
-        self.rows += 1;
-
-        let mut width = 0;
-        for cell in cells {
-            let text = cell.replace("\r\n", "\n").replace('\r', "\n");
-            self.sheet.push(self.rows, width, &text, &mut self.usage)?;
-            width += 1;
-        }
-        self.sheet.set_width(self.rows, width);
-        Ok(())
-    }
 }
 
 #[cfg(test)]

@@ -11,6 +11,7 @@ pub(crate) mod shown;
 mod workbook;
 
 use std::io::{self, Read};
+use std::panic::catch_unwind;
 
 use self::sheet::Usage;
 pub(crate) use self::sheet::{Cell, Flaw, Row, Sheet, column_name};
@@ -41,11 +42,13 @@ fn read_within(mut input: impl Read, usage: Usage) -> io::Result<Vec<Sheet>> {
     input.by_ref().take(4).read_to_end(&mut signature)?;
     let input = signature.chain(input);
 
-    match &signature[..] {
-        XLSX => workbook::read_xlsx(&limits::TABLE_FILE.read(input)?, usage),
-        XLS => workbook::read_xls(&limits::TABLE_FILE.read(input)?, usage),
-        _ => Ok(vec![delimited::read(input)?]),
-    }
+    let read_workbook = match &signature[..] {
+        XLSX => workbook::read_xlsx,
+        XLS => workbook::read_xls,
+        _ => return Ok(vec![delimited::read(input)?]),
+    };
+    let bytes = limits::TABLE_FILE.read(input)?;
+    catch_unwind(|| read_workbook(&bytes, usage)).map_err(workbook::unreadable)?
 }
 
 #[cfg(test)]

@@ -1,29 +1,17 @@
 //! Excel workbooks. Sizes are checked before the library allocates anything for their content.
 
 use std::io::{self, Cursor, Read};
-use std::panic::catch_unwind;
 
 use calamine::{Data, Reader, SheetType, Xls, Xlsx};
 
 use super::sheet::{Sheet, Usage};
 use crate::base::text::limits::{self, invalid};
 
+/// Serial numbers of the years 1900 to 9999. Any other value has a date format by mistake.
+pub(super) const DATES: std::ops::Range<f64> = 0.0..2_958_466.0;
 /// Types of xls records.
 pub(super) const END: u16 = 0x000a;
 pub(super) const ROW_OF_NUMBERS: u16 = 0x00bd;
-
-pub(super) fn read_xlsx(bytes: &[u8], usage: Usage) -> io::Result<Vec<Sheet>> {
-    check_unpacked_size(bytes)?;
-    catch_unwind(|| xlsx_sheets(bytes, usage)).map_err(unreadable)?
-}
-
-pub(super) fn read_xls(bytes: &[u8], usage: Usage) -> io::Result<Vec<Sheet>> {
-    catch_unwind(|| {
-        check_xls_area(&xls_records(bytes)?, usage.clone())?;
-        xls_sheets(bytes, usage)
-    })
-    .map_err(unreadable)?
-}
 
 /// Replaces any error of the library, which names its internals and may quote cells.
 pub(super) fn unreadable<E>(_: E) -> io::Error {
@@ -32,7 +20,9 @@ pub(super) fn unreadable<E>(_: E) -> io::Error {
     )
 }
 
-fn xlsx_sheets(bytes: &[u8], mut usage: Usage) -> io::Result<Vec<Sheet>> {
+pub(super) fn read_xlsx(bytes: &[u8], mut usage: Usage) -> io::Result<Vec<Sheet>> {
+    check_unpacked_size(bytes)?;
+
     let mut workbook = Xlsx::new(Cursor::new(bytes)).map_err(unreadable)?;
     let mut sheets = Vec::new();
     for name in worksheet_names(workbook.sheets_metadata())? {
@@ -55,7 +45,9 @@ fn xlsx_sheets(bytes: &[u8], mut usage: Usage) -> io::Result<Vec<Sheet>> {
     Ok(sheets)
 }
 
-fn xls_sheets(bytes: &[u8], mut usage: Usage) -> io::Result<Vec<Sheet>> {
+pub(super) fn read_xls(bytes: &[u8], mut usage: Usage) -> io::Result<Vec<Sheet>> {
+    check_xls_area(&xls_records(bytes)?, usage.clone())?;
+
     let mut workbook = Xls::new(Cursor::new(bytes)).map_err(unreadable)?;
     let mut sheets = Vec::new();
     for name in worksheet_names(workbook.sheets_metadata())? {
@@ -86,13 +78,10 @@ fn worksheet_names(sheets: &[calamine::Sheet]) -> io::Result<Vec<String>> {
 
 /// A value as text. Numbers keep all their digits, and dates use ISO order.
 fn display(value: &Data) -> String {
-    /// The serial number of 1 January 10000. A larger value has a date format by mistake.
-    const END_OF_DATES: f64 = 2_958_466.0;
-
     let Data::DateTime(time) = value else {
         return value.to_string();
     };
-    if !(0.0..END_OF_DATES).contains(&time.as_f64()) {
+    if !DATES.contains(&time.as_f64()) {
         return time.as_f64().to_string();
     }
 

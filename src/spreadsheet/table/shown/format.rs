@@ -9,11 +9,10 @@ use ssfmt::{DateSystem, FormatOptions, Locale, NumberFormat};
 use super::supported::{self, Supported};
 use crate::model::recipient::Region;
 use crate::spreadsheet::table::sheet::{Flaw, Shown};
+use crate::spreadsheet::table::workbook::DATES;
 
 /// What Excel shows for a value that does not fit its format.
 const UNPRINTABLE: &str = "#####";
-/// Serial numbers of the years 1900 to 9999.
-const DATES: std::ops::Range<f64> = 0.0..2_958_466.0;
 /// Excel keeps 15 digits.
 const EXACT_MAX: f64 = 1e15;
 /// A tenth of a millisecond in days. A computed 10:00 is often stored as 09:59:59.99999.
