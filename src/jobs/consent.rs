@@ -8,7 +8,7 @@ use crate::model::recipient::Region;
 use crate::operations::text::words;
 use crate::operations::{Kind, Refusal};
 use crate::spreadsheet::list::{Finding, numbers_in};
-use crate::spreadsheet::meaning::cell::{self, Answer};
+use crate::spreadsheet::meaning::cell;
 use crate::spreadsheet::table::exact::{self, Format};
 use crate::store::inbox::jobs::Digest;
 
@@ -88,21 +88,19 @@ impl Answers {
                 continue;
             };
             let answer = match consent.map(|column| row.text_in(column)) {
-                None => Some(Answer::No),
-                Some(None) if *is_empty_a_no => Some(Answer::No),
+                None => Some(false),
+                Some(None) if *is_empty_a_no => Some(false),
                 Some(None) => None,
-                Some(Some(word)) => Some(answers.meaning(word, place)),
+                Some(Some(word)) => Some(answers.agrees(word, place)),
             };
             answers.empty += u32::from(answer.is_none());
 
             for finding in numbers_in(text, region) {
                 match (finding, answer) {
-                    (Finding::Recipient(number), Some(Answer::Yes)) => {
-                        answers.agreeing.push(number)
-                    }
-                    (Finding::Recipient(number), Some(_)) => answers.refusing.push(number),
+                    (Finding::Recipient(number), Some(true)) => answers.agreeing.push(number),
+                    (Finding::Recipient(number), Some(false)) => answers.refusing.push(number),
                     (Finding::Recipient(number), None) => answers.unflagged.push(number),
-                    (Finding::Rejected(why), _) if answer != Some(Answer::Yes) => {
+                    (Finding::Rejected(why), _) if answer != Some(true) => {
                         answers.invalid.add(Some(place), text, &why)
                     }
                     _ => {}
@@ -113,11 +111,11 @@ impl Answers {
     }
 
     /// An unknown word is a no, and is noted.
-    fn meaning(&mut self, word: &str, row: u32) -> Answer {
+    fn agrees(&mut self, word: &str, row: u32) -> bool {
         let answer = match word {
             // MySQL prints a BIT as its byte.
-            "\0" => Some(Answer::No),
-            "\u{1}" => Some(Answer::Yes),
+            "\0" => Some(false),
+            "\u{1}" => Some(true),
             _ => cell::answer(word),
         };
 
@@ -125,6 +123,6 @@ impl Answers {
         if answer.is_none() && !is_noted && self.unknown.len() < UNKNOWN_MAX {
             self.unknown.push((word.to_owned(), row));
         }
-        answer.unwrap_or(Answer::No)
+        answer.unwrap_or(false)
     }
 }

@@ -460,8 +460,7 @@ impl<'a> Composer<'a> {
 
     /// Whether the row's cells can be trusted to be in their columns.
     pub(crate) fn has_cells_in_place(&self, row: &Row<'_>) -> bool {
-        self.mailing.check_width(row, &self.used).is_ok()
-            && self.mailing.check_structure(row).is_ok()
+        self.mailing.check_structure(row, &self.used).is_ok()
     }
 
     /// Turns the reason why a text was rejected into a remark. If the reason names a character,
@@ -490,10 +489,7 @@ impl<'a> Composer<'a> {
         row: &Row<'_>,
     ) -> Result<(RowKey, Message, Option<Appointment>), Vec<RowRemark>> {
         self.mailing
-            .check_structure(row)
-            .map_err(|remark| vec![RowRemark::new(row.number, remark)])?;
-        self.mailing
-            .check_width(row, &self.used)
+            .check_structure(row, &self.used)
             .map_err(|remark| vec![RowRemark::new(row.number, remark)])?;
 
         // Read every cell before giving up, and keep one problem for each column.

@@ -1,6 +1,6 @@
 //! Classifies the text of one cell.
 
-use crate::base::text::pattern::captures;
+use crate::base::text::pattern::is_match;
 pub(super) use crate::model::recipient::strict::is_date;
 use crate::model::recipient::strict::{has_leftover, resembles_phone};
 use crate::model::recipient::{self, Confidence, Phone, Recipient, RecipientError, Region};
@@ -65,7 +65,7 @@ impl Content {
                 Self::Broken(error)
             }
             _ if resembles_phone(text) => Self::Broken(RecipientError::NotAPhoneNumber),
-            _ if captures!(r"^[0-9]*[A-Za-z][-\w:.#]*$", text).is_some() => Self::Identifier,
+            _ if is_match!(r"^[0-9]*[A-Za-z][-\w:.#]*$", text) => Self::Identifier,
             _ => Self::Text,
         }
     }

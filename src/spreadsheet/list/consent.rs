@@ -15,7 +15,7 @@ use std::collections::BTreeSet;
 use super::mailing::Mailing;
 use super::phone_column::SAMPLE_ROWS;
 use crate::base::text::pattern::is_match;
-use crate::spreadsheet::meaning::cell::{Answer, answer, is_flag, is_refusal, refuses_in_words};
+use crate::spreadsheet::meaning::cell::{answer, is_flag, is_refusal, refuses_in_words};
 use crate::spreadsheet::meaning::heading::{self, Heading};
 use crate::spreadsheet::meaning::{Meaning, Topic, fold};
 
@@ -178,14 +178,13 @@ fn may_hide_refusal(title: &str, meaning: &Meaning<'_>, text: &str) -> bool {
         return false;
     }
     if heading::is_opposite(title) {
-        return !text.is_empty() && answer(text) != Some(Answer::No);
+        return !text.is_empty() && answer(text) != Some(false);
     }
 
     let is_no = |word: &str| {
-        is_match!("(?i)^(not|withheld)$", word)
-            || word.len() > 1 && answer(word) == Some(Answer::No)
+        is_match!("(?i)^(not|withheld)$", word) || word.len() > 1 && answer(word) == Some(false)
     };
     let seems_negated = title.split([' ', '_', '-']).any(is_no)
         || heading::is_about_contact(title) && !heading::mentions_texts(title);
-    seems_negated && answer(text) == Some(Answer::Yes)
+    seems_negated && answer(text) == Some(true)
 }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::layout::Layout;
 use crate::base::text::remark::{Remark, remark};
-use crate::spreadsheet::meaning::cell::{self, Answer, is_booked, is_flag};
+use crate::spreadsheet::meaning::cell::{self, is_booked, is_flag};
 use crate::spreadsheet::meaning::heading::is_consent;
 use crate::spreadsheet::meaning::{Meaning, Objection, fold};
 use crate::spreadsheet::table::Row;
@@ -116,19 +116,12 @@ impl RowFilter {
     /// Whether a condition with `=` names another spelling of this refusal, and none with `!=`
     /// names this one.
     pub(super) fn asks_for_like(&self, column: u32, text: &str, meaning: &Meaning<'_>) -> bool {
-        let objection = meaning
-            .objection_to_anything(text)
-            .filter(|one| *one != Objection::Void);
-        objection.is_some()
-            && self
-                .0
-                .get(&column)
-                .is_some_and(|Values { wanted, unwanted }| {
-                    !unwanted.contains(&fold(text))
-                        && wanted
-                            .iter()
-                            .any(|value| meaning.objection_to_anything(value) == objection)
-                })
+        let objection = meaning.objection_to_anything(text);
+        let is_alike = |value| meaning.objection_to_anything(value) == objection;
+
+        objection.is_some_and(|one| one != Objection::Void)
+            && self.wanted(column).any(is_alike)
+            && !self.0[&column].unwanted.contains(&fold(text))
     }
 
     /// Whether the conditions on a column take the rows with consent, and leave out the others.
@@ -150,23 +143,20 @@ impl RowFilter {
 
     /// Whether the conditions on a column take the rows that say yes, or those that say no. `None` if
     /// they name both or neither.
-    pub(super) fn selected_answer(&self, column: u32) -> Option<Answer> {
+    pub(super) fn selected_answer(&self, column: u32) -> Option<bool> {
         let Values { wanted, unwanted } = self.0.get(&column)?;
-        let (named, names_the_wanted) = match wanted.is_empty() {
-            true => (unwanted, false),
-            false => (wanted, true),
-        };
+        let names_the_wanted = !wanted.is_empty();
+        let named = if names_the_wanted { wanted } else { unwanted };
 
         // Whoever takes only the empty cells leaves out those that are ticked.
         if wanted.iter().eq([""]) {
-            return Some(Answer::No);
+            return Some(false);
         }
 
         let mut answers = named.iter().filter_map(|value| cell::answer(value));
         let first = answers.next()?;
-        let takes_yes = (first == Answer::Yes) == names_the_wanted;
-        let selected = if takes_yes { Answer::Yes } else { Answer::No };
-        answers.all(|answer| answer == first).then_some(selected)
+        let takes_yes = first == names_the_wanted;
+        answers.all(|answer| answer == first).then_some(takes_yes)
     }
 
     /// Whether the column has only conditions with `!=`.
@@ -195,14 +185,14 @@ impl RowFilter {
     /// column says the same in several ways.
     pub(super) fn warnings(&self, layout: &Layout<'_>, doubted: Doubted) -> Vec<Remark> {
         let warning = |(column, values): (&u32, &Values)| {
-            let rows = layout.sheet.rows_from(layout.heading_row + 1);
             // A value cannot slip through `!=` in a row that another condition leaves out.
             let is_open = |row: &Row<'_>| {
                 doubted != Doubted::Synonyms
                     || !values.wanted.is_empty()
                     || self.failing(row).all(|other| other == *column)
             };
-            let found: BTreeSet<String> = rows
+            let found: BTreeSet<String> = layout
+                .rows()
                 .filter(is_open)
                 .map(|row| fold(row.text_in(*column).unwrap_or_default()))
                 .collect();

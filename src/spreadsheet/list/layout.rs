@@ -9,7 +9,7 @@ use crate::base::text::remark::{Remark, remark};
 use crate::model::recipient::{self, Confidence, Region};
 use crate::spreadsheet::meaning::cell::{is_annotation, is_unreadable};
 use crate::spreadsheet::meaning::heading::Heading;
-use crate::spreadsheet::meaning::{Meaning, Role, comparable};
+use crate::spreadsheet::meaning::{Meaning, comparable};
 use crate::spreadsheet::table::{Cell, Row, Sheet, column_name};
 
 /// The heading row is among this many non-empty rows.
@@ -163,6 +163,19 @@ impl<'a> Layout<'a> {
         layout
     }
 
+    /// The visible rows below the headings.
+    pub(super) fn rows(&self) -> impl Iterator<Item = Row<'a>> + use<'a> {
+        self.sheet.rows_from(self.heading_row + 1)
+    }
+
+    pub(super) fn columns_where(
+        &self,
+        test: impl Fn(&Column<'_>) -> bool,
+    ) -> impl DoubleEndedIterator<Item = u32> {
+        let found = self.columns.iter().filter(move |(_, column)| test(column));
+        found.map(|(index, _)| *index)
+    }
+
     /// The columns with the best evidence. More than one means that the sheet is ambiguous.
     pub(super) fn candidates(&self, accepts_ids: bool) -> Vec<u32> {
         let evidence = |index: &u32| {
@@ -211,8 +224,8 @@ impl<'a> Layout<'a> {
                     || row.cells.iter().filter(is_heading).count() > 1)
         };
 
-        let rows = self.sheet.rows_from(self.heading_row + 1);
-        let mut headings = rows.chain(self.sheet.hidden_rows()).filter(has_headings);
+        let rows = self.rows().chain(self.sheet.hidden_rows());
+        let mut headings = rows.filter(has_headings);
         let other =
             headings.find(|row| row.number > self.heading_row && !self.repeats_headings(row));
         other.map(|row| row.number).filter(|_| self.heading_row > 0)
@@ -242,40 +255,36 @@ impl<'a> Layout<'a> {
                 .is_none_or(|cell| is_annotation(cell.text))
         };
         let values = || {
-            let rows = self.sheet.rows_from(self.heading_row + 1);
-            rows.chain(self.sheet.hidden_rows())
-                .filter(move |row| !is_total(row))
+            let rows = self.rows().chain(self.sheet.hidden_rows());
+            rows.filter(move |row| !is_total(row))
                 .map(move |row| row.text_in(column).unwrap_or_default())
         };
-        let role = match is_quoted {
-            _ if self.consent == Some(column) => Role::Consent,
-            true => Role::Quoted,
-            false => Role::Other,
-        };
-        Meaning::of(title.unwrap_or_default(), values, role)
+        let is_stated = self.consent == Some(column);
+        let is_quoted = is_quoted && !is_stated;
+        Meaning::of(title.unwrap_or_default(), values, is_quoted, is_stated)
+    }
+
+    /// The columns with this heading, ignoring case, spaces and punctuation.
+    pub(super) fn titled(&self, name: &str) -> Vec<u32> {
+        let name = Some(comparable(name));
+        Vec::from_iter(self.columns_where(|column| column.title.map(comparable) == name))
     }
 
     /// The columns that a heading, a letter, a position from 1 or `all` refers to.
     pub(super) fn resolve(&self, name: &str) -> Vec<u32> {
+        let by_title = self.titled(name);
         let name = comparable(name);
-        let select = |wanted: &dyn Fn(u32, &Column<'_>) -> bool| -> Vec<u32> {
-            self.columns
-                .keys()
-                .copied()
-                .filter(|index| wanted(*index, &self.columns[index]))
-                .collect()
+        let has_phones = |column: &Column<'_>| column.evidence(false, false) > Some(Evidence::Weak);
+        let is_at = |index: &u32| {
+            column_name(*index).eq_ignore_ascii_case(&name) || name.parse() == Ok(index + 1)
         };
 
-        let by_title =
-            select(&|_, column| column.title.is_some_and(|title| comparable(title) == name));
         if !by_title.is_empty() {
             by_title
         } else if name == "all" {
-            select(&|_, column| column.evidence(false, false) > Some(Evidence::Weak))
+            self.columns_where(has_phones).collect()
         } else {
-            select(&|index, _| {
-                column_name(index).eq_ignore_ascii_case(&name) || name.parse() == Ok(index + 1)
-            })
+            self.columns.keys().copied().filter(is_at).collect()
         }
     }
 
@@ -328,6 +337,11 @@ impl<'a> Layout<'a> {
             name => format!("sheet \"{name}\", {place}"),
         }
     }
+}
+
+/// Whether a sheet has the name that the user has given. Without a name, every sheet is chosen.
+pub(super) fn is_chosen(sheet: &Sheet, name: Option<&str>) -> bool {
+    name.is_none_or(|name| comparable(name) == comparable(&sheet.name))
 }
 
 /// The last row with a known heading before the data starts.

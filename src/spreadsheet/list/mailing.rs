@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 
 use super::cell::Content;
 use super::filter::{Condition, Doubted, RowFilter};
-use super::layout::Layout;
+use super::layout::{Column, Layout};
 use super::phone_column;
 pub(crate) use super::value::{check_quotable, check_readable, value, without_text_mark};
 use crate::base::text::remark::{Remark, remark};
@@ -278,11 +278,8 @@ impl<'a> Mailing<'a> {
     }
 
     fn last_heading(&self) -> Option<u32> {
-        self.layout
-            .columns
-            .keys()
-            .copied()
-            .rfind(|column| self.title(*column).is_some())
+        let mut titled = self.layout.columns_where(|column| column.title.is_some());
+        titled.next_back()
     }
 
     pub(crate) fn sheet(&self) -> &'a Sheet {
@@ -296,12 +293,7 @@ impl<'a> Mailing<'a> {
 
     /// The column with this heading, ignoring case, spaces and punctuation.
     pub(crate) fn column_titled(&self, name: &str) -> Result<u32, Remark> {
-        let mut found = self.layout.resolve(name);
-        found.retain(|column| {
-            self.title(*column)
-                .is_some_and(|title| comparable(title) == comparable(name))
-        });
-        self.layout.only_column(name, &found)
+        self.layout.only_column(name, &self.layout.titled(name))
     }
 
     pub(super) fn title(&self, column: u32) -> Option<&'a str> {
@@ -340,7 +332,7 @@ impl<'a> Mailing<'a> {
 
     /// The visible rows below the headings.
     pub(crate) fn rows(&self) -> impl Iterator<Item = Row<'a>> {
-        self.sheet().rows_from(self.layout.heading_row + 1)
+        self.layout.rows()
     }
 
     /// The visible rows, and then the hidden ones.
@@ -371,8 +363,10 @@ impl<'a> Mailing<'a> {
                 .any(|cell| Content::of(cell.text, self.region).is_number())
     }
 
-    /// Refuses a row that is really several rows.
-    pub(crate) fn check_structure(&self, row: &Row<'_>) -> Result<(), Remark> {
+    /// Refuses a row that is really several rows, and a CSV row whose used cells may be in the
+    /// wrong columns. An unquoted separator, as in `12,000`, or a missing one shifts the rest of the
+    /// row. The columns up to the phone column are in place if the number is valid.
+    pub(crate) fn check_structure(&self, row: &Row<'_>, used: &[u32]) -> Result<(), Remark> {
         if self.sheet().joined_rows.binary_search(&row.number).is_ok() {
             return Err(remark!(
                 "JOINED_ROWS",
@@ -380,13 +374,7 @@ impl<'a> Mailing<'a> {
                 "따옴표 때문에 다음 행들이 한 칸으로 합쳐졌습니다. 따옴표를 지우거나, 내용이 맞다면 xlsx로 저장해 주세요"
             ));
         }
-        Ok(())
-    }
 
-    /// Refuses a CSV row whose used cells may be in the wrong columns. An unquoted separator, as in
-    /// `12,000`, or a missing one shifts the rest of the row. The columns up to the phone column
-    /// are in place if the number is valid.
-    pub(crate) fn check_width(&self, row: &Row<'_>, used: &[u32]) -> Result<(), Remark> {
         if self.is_short(row) && used.iter().any(|column| *column > self.phone_column) {
             return Err(remark!(
                 "MISSING_CELLS",
@@ -423,12 +411,9 @@ impl<'a> Mailing<'a> {
         };
         let number = Number::parse(text, region).map_err(|_| explain_number(text, region))?;
 
-        let columns = self
-            .layout
-            .columns
-            .iter()
-            .filter(|(_, column)| column.heading == Some(Heading::CountryCode));
-        let mut codes = columns.filter_map(|(column, _)| row.text_in(*column)?.parse::<u16>().ok());
+        let is_code = |column: &Column<'_>| column.heading == Some(Heading::CountryCode);
+        let columns = self.layout.columns_where(is_code);
+        let mut codes = columns.filter_map(|column| row.text_in(column)?.parse::<u16>().ok());
         if codes.any(|code| code.to_string() != number.country()) {
             return Err(remark!(
                 "INVALID_NUMBER",

@@ -20,12 +20,12 @@ use std::collections::BTreeMap;
 
 use self::cell::{Content, has_words};
 use self::filter::{Doubted, RowFilter};
-use self::layout::Layout;
+use self::layout::{Layout, is_chosen};
 use self::select::Selection;
 pub(crate) use self::select::{ListError, Options};
 use super::meaning::cell::is_annotation;
 use super::meaning::heading::Heading;
-use super::meaning::{Meaning, Objection, comparable};
+use super::meaning::{Meaning, Objection};
 use super::table::{Cell, Row, Sheet, column_name};
 use crate::base::text::lines::LineError;
 use crate::base::text::remark::{Remark, remark};
@@ -60,14 +60,9 @@ pub(crate) enum Finding {
 
 impl<'a> List<'a> {
     pub(crate) fn new(sheets: &'a [Sheet], options: &'a Options<'a>) -> Result<Self, ListError> {
-        let is_wanted = |sheet: &&Sheet| {
-            options
-                .sheet
-                .is_none_or(|name| comparable(name) == comparable(&sheet.name))
-        };
         let mut layouts: Vec<_> = sheets
             .iter()
-            .filter(is_wanted)
+            .filter(|sheet| is_chosen(sheet, options.sheet))
             .map(|sheet| Layout::of(sheet, options.region))
             .collect();
         if let (Some(name), []) = (options.sheet, &layouts[..]) {
@@ -231,7 +226,7 @@ impl<'a> SelectedSheet<'a> {
                 })
             })
         };
-        let rows = self.layout.sheet.rows_from(self.layout.heading_row + 1);
+        let rows = self.layout.rows();
         rows.filter(move |row| has_recipient(row) && self.filter.excludes(row).is_none())
     }
 

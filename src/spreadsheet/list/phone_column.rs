@@ -5,7 +5,7 @@
 //! file without headings, the numbers need a leading 0, a `+` or hyphens, so that they cannot be
 //! ids.
 
-use super::layout::{Column, Layout};
+use super::layout::{Column, Layout, is_chosen};
 use super::mailing::Choices;
 use crate::base::text::pattern::is_match;
 use crate::base::text::remark::{Remark, remark};
@@ -54,10 +54,7 @@ pub(super) fn choose_sheet<'a>(
         .join(", ");
 
     // A CSV file has one sheet without a name.
-    layouts.retain(|layout| {
-        names.is_empty()
-            || name.is_none_or(|name| comparable(name) == comparable(&layout.sheet.name))
-    });
+    layouts.retain(|layout| names.is_empty() || is_chosen(layout.sheet, name));
 
     if layouts.len() != 1 {
         return Err(remark!(
@@ -76,12 +73,7 @@ pub(super) fn only_headings<'a>(
     choices: &Choices<'_>,
     region: Region,
 ) -> Option<(Layout<'a>, u32)> {
-    let is_chosen = |sheet: &&Sheet| {
-        sheet.name.is_empty()
-            || choices
-                .sheet
-                .is_none_or(|name| comparable(name) == comparable(&sheet.name))
-    };
+    let is_wanted = |sheet: &&Sheet| sheet.name.is_empty() || is_chosen(sheet, choices.sheet);
     let is_phone = |column: &Column<'_>| {
         let is_known = matches!(column.heading, Some(Heading::Phone | Heading::Recipient));
         column.title.is_some_and(|title| {
@@ -94,10 +86,9 @@ pub(super) fn only_headings<'a>(
         })
     };
 
-    sheets.iter().filter(is_chosen).find_map(|sheet| {
+    sheets.iter().filter(is_wanted).find_map(|sheet| {
         let layout = Layout::with_headings(sheet, sheet.rows().last(), region, 0);
-        let (column, _) = layout.columns.iter().find(|(_, column)| is_phone(column))?;
-        let column = *column;
+        let column = layout.columns_where(is_phone).next()?;
         Some((layout, column))
     })
 }
@@ -113,15 +104,9 @@ fn no_numbers() -> Remark {
 /// The only column that could hold the recipients, if its heading and its content both say that it
 /// does.
 pub(super) fn detect(layout: &Layout<'_>) -> Result<u32, Remark> {
-    let columns = || {
-        layout
-            .columns
-            .iter()
-            .filter(|(index, _)| !layout.ignored.contains(index))
-    };
     let having = |test: fn(&Column<'_>) -> bool| {
-        let found = columns().filter(|(_, column)| test(column));
-        Vec::from_iter(found.map(|(index, _)| *index))
+        let found = layout.columns_where(test);
+        Vec::from_iter(found.filter(|index| !layout.ignored.contains(index)))
     };
     let filled = having(competes);
     let empty = having(|column| column.heading == Some(Heading::Phone) && column.numbers == 0);

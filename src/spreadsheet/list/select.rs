@@ -1,5 +1,7 @@
 //! Decides which columns of which sheets are read from a list of opt-outs.
 
+use std::collections::BTreeSet;
+
 use super::cell::Content;
 use super::filter::{Condition, RowFilter};
 use super::layout::Layout;
@@ -68,6 +70,15 @@ pub(super) struct Selection {
     pub(super) holds_ids: bool,
 }
 
+/// Fails for the first name that no sheet has a column for.
+fn require_columns<'a>(
+    layouts: &[Layout<'_>],
+    mut names: impl Iterator<Item = &'a str>,
+) -> Result<(), ListError> {
+    let unknown = names.find(|name| layouts.iter().all(|layout| layout.resolve(name).is_empty()));
+    unknown.map_or(Ok(()), |name| Err(ListError::NoSuchColumn(name.to_owned())))
+}
+
 /// Marks the ignored columns, and returns the filter of each sheet.
 pub(super) fn filters(
     layouts: &mut [Layout<'_>],
@@ -82,15 +93,8 @@ pub(super) fn filters(
         .map(parse)
         .collect::<Result<_, _>>()?;
 
-    let mut names = conditions
-        .iter()
-        .map(|condition| condition.column)
-        .chain(options.ignored.iter().map(String::as_str));
-    if let Some(name) =
-        names.find(|name| layouts.iter().all(|layout| layout.resolve(name).is_empty()))
-    {
-        return Err(ListError::NoSuchColumn(name.to_owned()));
-    }
+    require_columns(layouts, conditions.iter().map(|condition| condition.column))?;
+    require_columns(layouts, options.ignored.iter().map(String::as_str))?;
 
     let filter_of = |layout: &mut Layout<'_>| {
         layout.ignored = options
@@ -115,21 +119,12 @@ pub(super) fn select(
     layouts: &[Layout<'_>],
     options: &Options<'_>,
 ) -> Result<Vec<Selection>, ListError> {
-    let is_unknown = |name: &&String| layouts.iter().all(|layout| layout.resolve(name).is_empty());
-    if let Some(name) = options.columns.iter().find(is_unknown) {
-        return Err(ListError::NoSuchColumn(name.clone()));
-    }
+    require_columns(layouts, options.columns.iter().map(String::as_str))?;
 
     let is_explicit = !options.columns.is_empty();
     let chosen = |layout: &Layout<'_>| -> Vec<u32> {
-        let mut columns: Vec<u32> = options
-            .columns
-            .iter()
-            .flat_map(|name| layout.resolve(name))
-            .collect();
-        columns.sort_unstable();
-        columns.dedup();
-        columns
+        let columns = options.columns.iter().flat_map(|name| layout.resolve(name));
+        Vec::from_iter(BTreeSet::from_iter(columns))
     };
     let chose_numbers = |layout: &Layout<'_>| {
         chosen(layout)
@@ -165,12 +160,8 @@ pub(super) fn select(
 fn detect(layout: &Layout<'_>, options: &Options<'_>) -> Result<Selection, ListError> {
     let columns = layout.candidates(options.accepts_ids);
     if columns.len() > 1 {
-        let names: Vec<String> = columns
-            .iter()
-            .take(10)
-            .map(|index| layout.describe(*index))
-            .collect();
-        let place = layout.locate(&format!("columns {}", names.join(", ")));
+        let names = layout.describe_all(&columns[..columns.len().min(10)]);
+        let place = layout.locate(&format!("columns {names}"));
         return Err(ListError::Ambiguous(place));
     }
 
@@ -198,16 +189,11 @@ fn select_ids(
         refuse_split_numbers(layout, options.region)?;
     }
 
-    let with_heading = |wanted| {
-        layout
-            .columns
-            .keys()
-            .find(|index| layout.columns[index].heading == Some(wanted))
-    };
+    let with_heading = |wanted| layout.columns_where(move |column| column.heading == Some(wanted));
     let default = with_heading(Heading::Phone)
-        .or(with_heading(Heading::Recipient))
-        .or(layout.columns.keys().next());
-    let columns = chosen.unwrap_or_else(|| Vec::from_iter(default.copied()));
+        .chain(with_heading(Heading::Recipient))
+        .chain(layout.columns.keys().copied());
+    let columns = chosen.unwrap_or_else(|| default.take(1).collect());
 
     let contradicts = |index| {
         matches!(

@@ -5,19 +5,13 @@ use super::heading::mentions_texts;
 use crate::base::text::normalize;
 use crate::base::text::pattern::is_match;
 
-/// A cell's answer to a question such as "May we text you?".
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Answer {
-    Yes,
-    No,
-}
-
-/// `None` for an empty cell, and for a word that is not known.
-pub(crate) fn answer(text: &str) -> Option<Answer> {
+/// Whether a cell answers a question such as "May we text you?" with yes. `None` for an empty cell,
+/// and for a word that is not known.
+pub(crate) fn answer(text: &str) -> Option<bool> {
     if is_refusal(text) || says_no(text) {
-        Some(Answer::No)
+        Some(false)
     } else if says_yes(text) {
-        Some(Answer::Yes)
+        Some(true)
     } else {
         None
     }

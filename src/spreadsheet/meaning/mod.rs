@@ -8,8 +8,8 @@ pub(crate) mod cell;
 pub(crate) mod heading;
 
 use self::cell::{
-    Answer, is_bit, is_date, is_plain_no, is_plain_yes, is_refusal, is_relative, is_unreadable,
-    is_void, mentions_cancellation, names_the_past, refuses_in_words, says_no, says_yes,
+    is_bit, is_date, is_plain_no, is_plain_yes, is_refusal, is_relative, is_unreadable, is_void,
+    mentions_cancellation, names_the_past, refuses_in_words, says_no, says_yes,
 };
 use self::heading::Heading;
 pub(crate) use self::heading::Topic;
@@ -73,18 +73,8 @@ pub(crate) struct Meaning<'a> {
     is_marked_by_x: bool,
     /// The text quotes the column, so its cells may be sentences, or the news of a cancellation.
     is_quoted: bool,
-    /// See [`Role::Consent`].
+    /// The sender says that it has the consent to this advertisement, whatever its heading is.
     pub(crate) is_stated: bool,
-}
-
-/// What the sender has said about a column.
-#[derive(Clone, Copy, PartialEq)]
-pub(crate) enum Role {
-    Other,
-    /// The text quotes it.
-    Quoted,
-    /// It has the consent to this advertisement, whatever its heading is.
-    Consent,
 }
 
 impl<'a> Meaning<'a> {
@@ -92,9 +82,9 @@ impl<'a> Meaning<'a> {
     pub(crate) fn of<'v, Values: Iterator<Item = &'v str>>(
         title: &'a str,
         values: impl Fn() -> Values,
-        role: Role,
+        is_quoted: bool,
+        is_stated: bool,
     ) -> Self {
-        let (is_quoted, is_stated) = (role == Role::Quoted, role == Role::Consent);
         let has_phones = Heading::of(title) == Some(Heading::Phone);
         let is_opposite = heading::is_opposite(title);
         let is_known = heading::is_known(title);
@@ -143,7 +133,7 @@ impl<'a> Meaning<'a> {
 
     /// The same column in a list of advertising. Unless its heading is known, only the sender says
     /// whether a yes or a no has `agreed`, by a condition.
-    pub(crate) fn in_advertising(mut self, names_values: bool, agreed: Option<Answer>) -> Self {
+    pub(crate) fn in_advertising(mut self, names_values: bool, agreed: Option<bool>) -> Self {
         if self.is_known && self.asks {
             return self;
         }
@@ -153,7 +143,7 @@ impl<'a> Meaning<'a> {
         self.reads_words = !(self.is_quoted || names_values && is_status);
         self.is_certain = agreed.is_some();
         if let Some(agreed) = agreed {
-            self.is_opposite = agreed == Answer::No;
+            self.is_opposite = !agreed;
         }
         self
     }

@@ -1,6 +1,6 @@
 use super::Basis::{Fact, Guess};
 use super::Objection::{NoAdvertising, NotToSend, Refusal, Void};
-use super::cell::{Answer, answer};
+use super::cell::answer;
 use super::*;
 
 /// A heading, the cells of its column, and what the first of them says against a message.
@@ -146,7 +146,7 @@ const EXAMPLES: &[Example] = &[
 #[test]
 fn a_cell_is_read_under_its_heading() {
     for (title, cells, expected) in EXAMPLES {
-        let meaning = Meaning::of(title, || cells.iter().copied(), super::Role::Other);
+        let meaning = Meaning::of(title, || cells.iter().copied(), false, false);
         let objection = meaning.objection(cells[0]);
         let found = objection.map(|objection| (objection, meaning.basis(cells[0])));
         assert_eq!(found, *expected, "{title}: {cells:?}");
@@ -158,12 +158,9 @@ fn a_word_is_a_yes_or_a_no_or_unknown() {
     for (words, expected) in [
         (
             &["Y", "true", "1", "동의", "수신", "Ｙ", "subscribed"][..],
-            Some(Answer::Yes),
+            Some(true),
         ),
-        (
-            &["n", "0", "미동의", "unsubscribed", "STOP"],
-            Some(Answer::No),
-        ),
+        (&["n", "0", "미동의", "unsubscribed", "STOP"], Some(false)),
         (&["", "pending", "2"], None),
     ] {
         for word in words {
