@@ -10,7 +10,7 @@ use crate::lists::options::key::RowKey;
 use crate::lists::plan::Plan;
 use crate::lists::plan::reading::Skip;
 use crate::lists::plan::update::Update;
-use crate::operations::{Operator, Refusal};
+use crate::operations::Refusal;
 use crate::spreadsheet::meaning::{Objection, Topic};
 use crate::store::inbox::Fact;
 use crate::store::inbox::record::removal::Removal;
@@ -136,7 +136,6 @@ fn find_skipped_rows(plan: &Plan<'_>, missing: &BTreeMap<Booking, RowKey>, cause
 /// alone cannot tell a move from a cancellation beside a second appointment.
 pub(crate) fn store_causes(
     plan: &Plan<'_>,
-    operator: &Operator,
     update: &Update,
     causes: &Causes,
 ) -> Result<(), Refusal> {
@@ -157,7 +156,7 @@ pub(crate) fn store_causes(
     let facts = facts
         .into_iter()
         .map(|(key, fact, value)| (plan.composer.dedup_key(key), fact, value));
-    write_each(operator, facts, |turn, (key, fact, value)| {
+    write_each(plan.operator, facts, |turn, (key, fact, value)| {
         turn.note_outdated(key, *fact, value)
     })
 }

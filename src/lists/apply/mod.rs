@@ -22,11 +22,10 @@ use crate::base::{disk, kill};
 use crate::lists::options::error::ListError;
 use crate::lists::plan::Plan;
 use crate::lists::preview::definition::redefine;
-use crate::lists::stored::identity::{self, Batch};
+use crate::lists::stored::identity;
 use crate::lists::stored::witness::Stage;
-use crate::model::message::Message;
+use crate::operations::Refusal;
 use crate::operations::sources::store::OwnOutbox;
-use crate::operations::{Operator, Refusal};
 use crate::store::inbox::{By, Did};
 use crate::store::outbox::sqlite::batches;
 
@@ -44,17 +43,13 @@ const PARTLY_QUEUED: &str =
     "Some rows may be queued. Upload the file again under the same name to add the rest";
 
 /// Applies a confirmed plan. Returns the number of inserted rows.
-pub(super) fn queue(
-    operator: &Operator,
-    plan: &mut Plan<'_>,
-    batch: &Batch,
-    who: &str,
-) -> Result<u32, ListError> {
+pub(super) fn queue(plan: &mut Plan<'_>, who: &str) -> Result<u32, ListError> {
+    let (operator, batch) = (plan.operator, plan.batch);
     if batch.is_new && plan.report.has_work() {
         batch.owners.take(operator)?;
     }
 
-    report_unseen(plan, operator, who)?;
+    report_unseen(plan, who)?;
     if !plan.report.has_work() {
         return Ok(0);
     }
@@ -69,7 +64,7 @@ pub(super) fn queue(
         operator.write(|turn| turn.note_missing_history())?;
     }
 
-    let mut definition = redefine(plan, batch);
+    let mut definition = redefine(plan);
     let started = Stage::Started(batch.members.len());
     identity::save(operator, &mut definition, started)?;
 
@@ -78,17 +73,17 @@ pub(super) fn queue(
     operator.write(move |turn| turn.audit(&by, &target, None, None))?;
 
     let mut write = || -> Result<u32, ListError> {
-        hold_contradicted(plan, operator, who)?;
-        tie_to_other_lists(plan, operator, who)?;
-        store_dropped_appointments(plan, operator)?;
-        store_repeats(plan, operator)?;
-        store_marks(plan, operator)?;
-        apply_update(plan, operator, who)?;
-        store_sheet_rows(plan, operator)?;
-        store_statuses(plan, operator)?;
-        store_left_out(plan, operator)?;
-        stop_corrected_numbers(plan, operator, who)?;
-        let inserted = insert(operator, plan)?;
+        hold_contradicted(plan, who)?;
+        tie_to_other_lists(plan, who)?;
+        store_dropped_appointments(plan)?;
+        store_repeats(plan)?;
+        store_marks(plan)?;
+        apply_update(plan, who)?;
+        store_sheet_rows(plan)?;
+        store_statuses(plan)?;
+        store_left_out(plan)?;
+        stop_corrected_numbers(plan, who)?;
+        let inserted = insert(plan)?;
 
         // A second revision, because a backup that was made meanwhile has only some of the keys.
         let finished = Stage::Finished(batch.members.len() + plan.additions.len());
@@ -109,18 +104,18 @@ pub(super) fn queue(
     })
 }
 
-fn insert(operator: &Operator, plan: &Plan<'_>) -> Result<u32, ListError> {
-    let mut outbox = OwnOutbox::open(operator)?;
+fn insert(plan: &Plan<'_>) -> Result<u32, ListError> {
+    let mut outbox = OwnOutbox::open(plan.operator)?;
     let mut inserted = 0;
     for chunk in plan.additions.chunks(CHUNK) {
-        if operator.is_shutting_down() {
+        if plan.operator.is_shutting_down() {
             return Err(ListError::TryAgain(remark!(
                 "STOPPING",
                 "the agent is stopping",
                 "프로그램이 종료되는 중이어서 끝까지 등록하지 못했습니다"
             )));
         }
-        if disk::is_low(&operator.settings.agent.state_dir) {
+        if disk::is_low(&plan.settings.agent.state_dir) {
             return Err(ListError::TryAgain(remark!(
                 "DISK_FULL",
                 "the disk is nearly full",
@@ -128,14 +123,7 @@ fn insert(operator: &Operator, plan: &Plan<'_>) -> Result<u32, ListError> {
             )));
         }
 
-        let messages = Vec::from_iter(chunk.iter().map(|row| {
-            let message = plan.message(row.row);
-            Message {
-                class: row.class,
-                not_before_ms: plan.postponed_ms(row).unwrap_or(message.not_before_ms),
-                ..message
-            }
-        }));
+        let messages = Vec::from_iter(chunk.iter().map(|row| plan.to_store(row)));
 
         let started = Instant::now();
         inserted += outbox.run(|outbox| batches::insert(outbox, &messages))?;

@@ -17,23 +17,19 @@ use crate::store::outbox::sqlite::batches;
 const HOLDS_PER_TURN: usize = 100;
 
 /// Holds the messages of other lists that the file speaks against, and stores the ties.
-pub(super) fn tie_to_other_lists(
-    plan: &Plan<'_>,
-    operator: &Operator,
-    who: &str,
-) -> Result<(), Refusal> {
+pub(super) fn tie_to_other_lists(plan: &Plan<'_>, who: &str) -> Result<(), Refusal> {
     let of_lists = plan
         .claims
         .holds
         .chunk_by(|one, next| one.batch == next.batch);
     for holds in of_lists.flat_map(|holds| holds.chunks(HOLDS_PER_TURN)) {
-        hold(operator, holds, who)?;
+        hold(plan.operator, holds, who)?;
     }
 
     let ended = plan.claims.no_longer_relied_on.iter().cloned();
-    write_each(operator, ended, |turn, tie| turn.delete_tie(tie))?;
+    write_each(plan.operator, ended, |turn, tie| turn.delete_tie(tie))?;
     let ties = plan.claims.relied_on.iter().cloned();
-    write_each(operator, ties, |turn, tie| turn.store_tie(tie))
+    write_each(plan.operator, ties, |turn, tie| turn.store_tie(tie))
 }
 
 /// Holds messages of one list.
@@ -81,25 +77,23 @@ fn hold(operator: &Operator, holds: &[HoldElsewhere], who: &str) -> Result<(), R
 /// Records the lists whose rows get no message as unused input: those that rely on this one, and
 /// this one unless a person sees the preview.
 /// Call this before the rows are stored, after which a repeated upload no longer finds them new.
-pub(super) fn report_unseen(
-    plan: &Plan<'_>,
-    operator: &Operator,
-    who: &str,
-) -> Result<(), Refusal> {
+pub(super) fn report_unseen(plan: &Plan<'_>, who: &str) -> Result<(), Refusal> {
     // Each upload ends the entry under the list's own key, so a repeated one would alert again.
     let left_key = format!("{}:elsewhere", plan.options.key());
     let removed_key = format!("{}:removed", plan.options.key());
     let repeats = &plan.claims.repeats;
     if repeats.has_freed && plan.report.duplicates == 0 {
-        operator.accept_unused(left_key.clone())?;
+        plan.operator.accept_unused(left_key.clone())?;
     }
     if plan.update.is_some() {
-        operator.accept_unused(removed_key.clone())?;
+        plan.operator.accept_unused(removed_key.clone())?;
     }
     let uncovered = plan.claims.uncovered.clone().into_iter();
-    write_each(operator, uncovered, |turn, ((list, cause), until_ms)| {
-        turn.note_uncovered(list, *cause, *until_ms)
-    })?;
+    write_each(
+        plan.operator,
+        uncovered,
+        |turn, ((list, cause), until_ms)| turn.note_uncovered(list, *cause, *until_ms),
+    )?;
     if !plan.options.is_unattended && !plan.options.is_job {
         return Ok(());
     }
@@ -113,5 +107,5 @@ pub(super) fn report_unseen(
     if plan.report.left_out.iter().any(is_removed) {
         entries.push(entry(&removed_key, unused::NEEDS_UPDATE));
     }
-    NoteUnused(entries).answer(operator, who)
+    NoteUnused(entries).answer(plan.operator, who)
 }

@@ -29,9 +29,9 @@ impl Note {
 
 /// Stores the rows of the new messages. An update also numbers the earlier ones as the sheet
 /// now does.
-pub(crate) fn store_sheet_rows(plan: &Plan<'_>, operator: &Operator) -> Result<(), Refusal> {
+pub(crate) fn store_sheet_rows(plan: &Plan<'_>) -> Result<(), Refusal> {
     if plan.update.is_some() {
-        store_known_rows(plan, operator)?;
+        store_known_rows(plan)?;
     }
 
     let new = plan
@@ -49,7 +49,7 @@ pub(crate) fn store_sheet_rows(plan: &Plan<'_>, operator: &Operator) -> Result<(
             };
             (note, holds)
         });
-    write_each(operator, new, |turn, (note, holds)| {
+    write_each(plan.operator, new, |turn, (note, holds)| {
         note.store(turn)?;
         turn.set_first_holds(&note.key, *holds)
     })
@@ -57,7 +57,7 @@ pub(crate) fn store_sheet_rows(plan: &Plan<'_>, operator: &Operator) -> Result<(
 
 /// Updates the sheet rows of the messages that this update does not change. The others have got
 /// theirs in the turn that changed them. A reminder that has ended keeps its name.
-fn store_known_rows(plan: &Plan<'_>, operator: &Operator) -> Result<(), Refusal> {
+fn store_known_rows(plan: &Plan<'_>) -> Result<(), Refusal> {
     let mut numbers = Vec::from_iter(plan.claims.gone.iter().map(|key| (*key, None)));
     let mut unchanged = Vec::new();
     let changed = BTreeSet::from_iter(plan.to_change().map(|row| row.key));
@@ -93,7 +93,7 @@ fn store_known_rows(plan: &Plan<'_>, operator: &Operator) -> Result<(), Refusal>
     let numbers = numbers
         .into_iter()
         .map(|(key, number)| (plan.composer.dedup_key(key), number));
-    write_each(operator, numbers, |turn, (key, number)| {
+    write_each(plan.operator, numbers, |turn, (key, number)| {
         turn.renumber_sheet_row(key, *number)
     })?;
 
@@ -101,31 +101,28 @@ fn store_known_rows(plan: &Plan<'_>, operator: &Operator) -> Result<(), Refusal>
         identity,
         ..note(plan, row)
     });
-    write_each(operator, notes, |turn, note| note.store(turn))
+    write_each(plan.operator, notes, |turn, note| note.store(turn))
 }
 
 /// Stores the dropped appointments that have related reminders. Call this before the update,
 /// after which nothing else tells from where an appointment has moved.
-pub(crate) fn store_dropped_appointments(
-    plan: &Plan<'_>,
-    operator: &Operator,
-) -> Result<(), Refusal> {
+pub(crate) fn store_dropped_appointments(plan: &Plan<'_>) -> Result<(), Refusal> {
     let notes = plan.claims.dropped.iter().map(|(key, row, time_ms)| Note {
         key: plan.composer.dedup_key(*key),
         row: row.clone(),
         identity: Identity::default(),
         send_time_ms: *time_ms,
     });
-    write_each(operator, notes, |turn, note| note.store(turn))
+    write_each(plan.operator, notes, |turn, note| note.store(turn))
 }
 
-pub(crate) fn store_marks(plan: &Plan<'_>, operator: &Operator) -> Result<(), Refusal> {
+pub(crate) fn store_marks(plan: &Plan<'_>) -> Result<(), Refusal> {
     let marks = plan
         .pairing
         .new_marks
         .iter()
         .map(|(key, mark)| (plan.composer.dedup_key(*key), *mark));
-    write_each(operator, marks, |turn, (key, mark)| {
+    write_each(plan.operator, marks, |turn, (key, mark)| {
         turn.add_mark(key, mark)
     })
 }
@@ -166,7 +163,7 @@ pub(crate) fn write_each<T: Send + Sync + 'static>(
     Ok(())
 }
 
-pub(crate) fn store_statuses(plan: &Plan<'_>, operator: &Operator) -> Result<(), Refusal> {
+pub(crate) fn store_statuses(plan: &Plan<'_>) -> Result<(), Refusal> {
     let secret = &plan.calendar.batch.digest_key();
     let columns = possible_status_columns(plan);
     if columns.is_empty() {
@@ -193,19 +190,19 @@ pub(crate) fn store_statuses(plan: &Plan<'_>, operator: &Operator) -> Result<(),
             let stored = Vec::from_iter(pairs.flat_map(|(heading, value)| [*heading, value]));
             (plan.composer.dedup_key(row.key), stored)
         });
-    write_each(operator, rows, |turn, (key, stored)| {
+    write_each(plan.operator, rows, |turn, (key, stored)| {
         turn.store_statuses(key, stored.as_flattened())
     })
 }
 
-pub(crate) fn store_left_out(plan: &Plan<'_>, operator: &Operator) -> Result<(), Refusal> {
+pub(crate) fn store_left_out(plan: &Plan<'_>) -> Result<(), Refusal> {
     let ended = plan.ended_left_out();
     let rows = Vec::from_iter(plan.left_out.in_file.values().cloned());
     if ended.is_empty() && rows.is_empty() {
         return Ok(());
     }
 
-    operator.write(move |turn| {
+    plan.operator.write(move |turn| {
         for key in &ended {
             turn.delete_sheet_rows(key)?;
         }
@@ -216,7 +213,7 @@ pub(crate) fn store_left_out(plan: &Plan<'_>, operator: &Operator) -> Result<(),
     })
 }
 
-pub(crate) fn store_repeats(plan: &Plan<'_>, operator: &Operator) -> Result<(), Refusal> {
+pub(crate) fn store_repeats(plan: &Plan<'_>) -> Result<(), Refusal> {
     let new = plan.claims.repeats.new.iter();
     let new = new.map(|one| {
         (
@@ -226,7 +223,7 @@ pub(crate) fn store_repeats(plan: &Plan<'_>, operator: &Operator) -> Result<(), 
             one.due_ms,
         )
     });
-    write_each(operator, new, |turn, (key, list, text, due_ms)| {
+    write_each(plan.operator, new, |turn, (key, list, text, due_ms)| {
         turn.store_repeat(key, *list, *text, *due_ms)
     })
 }

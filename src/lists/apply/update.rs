@@ -20,7 +20,6 @@ use super::sheet_rows::identity;
 use crate::base::kill;
 use crate::ingest::render;
 use crate::lists::options::key::RowKey;
-use crate::lists::options::schedule::Timing;
 use crate::lists::plan::{Checked, Plan};
 use crate::lists::preview::changes::report_update;
 use crate::model::content::Rendered;
@@ -136,11 +135,7 @@ impl Change {
 /// Holds the messages that the file contradicts and that no update changes: those of an upload
 /// without `--update`, and the related reminders of other batches. Call this before the dropped
 /// appointments are stored, which record that their reminders were held.
-pub(crate) fn hold_contradicted(
-    plan: &Plan<'_>,
-    operator: &Operator,
-    who: &str,
-) -> Result<(), Refusal> {
+pub(crate) fn hold_contradicted(plan: &Plan<'_>, who: &str) -> Result<(), Refusal> {
     let own = plan.contradictions.to_hold.iter();
     let own = Vec::from_iter(own.map(|key| plan.composer.dedup_key(*key)));
     let related = plan.report.related.iter();
@@ -151,7 +146,7 @@ pub(crate) fn hold_contradicted(
     }
 
     let mut writer = Writer {
-        operator,
+        operator: plan.operator,
         by: By::new(who, Did::SendList, None),
         reached: BTreeSet::new(),
     };
@@ -164,20 +159,16 @@ pub(crate) fn hold_contradicted(
 
 /// Changes the earlier messages. Those that were claimed since the plan was made join the
 /// customers to call.
-pub(crate) fn apply_update(
-    plan: &mut Plan<'_>,
-    operator: &Operator,
-    who: &str,
-) -> Result<(), Refusal> {
+pub(crate) fn apply_update(plan: &mut Plan<'_>, who: &str) -> Result<(), Refusal> {
     let Some(mut update) = plan.update.take() else {
         return Ok(());
     };
 
     let causes = causes(plan, &update);
-    store_causes(plan, operator, &update, &causes)?;
+    store_causes(plan, &update, &causes)?;
 
     let mut writer = Writer {
-        operator,
+        operator: plan.operator,
         by: By::new(who, Did::SendList, None),
         reached: BTreeSet::new(),
     };
@@ -247,7 +238,7 @@ pub(crate) fn apply_update(
         .count() as u32;
     update.to_call.extend(missed);
     plan.update = Some(update);
-    report_update(plan, operator)
+    report_update(plan)
 }
 
 fn stored_slot(plan: &Plan<'_>, key: RowKey) -> Option<Slot> {
@@ -256,17 +247,7 @@ fn stored_slot(plan: &Plan<'_>, key: RowKey) -> Option<Slot> {
 }
 
 fn change(plan: &Plan<'_>, row: &Checked) -> Step {
-    let Timing {
-        not_before_ms,
-        expires_at_ms,
-    } = row.timing;
-    let not_before_ms = plan.postponed_ms(row).unwrap_or(not_before_ms);
-    let mut message = Message {
-        class: row.class,
-        not_before_ms,
-        expires_at_ms,
-        ..plan.message(row.row)
-    };
+    let mut message = plan.to_store(row);
     let rendered = render::predict(plan.settings, &mut message);
 
     let known = &plan.members[&row.key];
@@ -394,16 +375,11 @@ impl Writer<'_> {
 }
 
 /// Keeps those messages from being resent, and notes that the list no longer has their rows.
-pub(crate) fn stop_corrected_numbers(
-    plan: &Plan<'_>,
-    operator: &Operator,
-    who: &str,
-) -> Result<(), Refusal> {
-    let corrected = plan.corrected_numbers(&*operator.read()?)?;
-    for key in corrected {
+pub(crate) fn stop_corrected_numbers(plan: &Plan<'_>, who: &str) -> Result<(), Refusal> {
+    for key in plan.corrected_numbers()? {
         let key = plan.composer.dedup_key(key);
         let by = By::new(who, Did::SendList, None);
-        operator.write(move |turn| {
+        plan.operator.write(move |turn| {
             turn.stop_row(&key, &by)?;
             turn.renumber_sheet_row(&key, None)
         })?;

@@ -18,9 +18,9 @@ use crate::lists::report::RelatedReminder;
 use crate::lists::row::person::Person;
 use crate::model::content::Number;
 use crate::model::lifecycle::Status;
+use crate::operations::Refusal;
 use crate::operations::sources::store::OwnOutbox;
 use crate::operations::text::words;
-use crate::operations::{Operator, Refusal};
 use crate::spreadsheet::list::filter::{Condition, RowFilter};
 use crate::spreadsheet::meaning::Objection;
 use crate::spreadsheet::meaning::cell::is_void;
@@ -99,14 +99,13 @@ pub(super) fn dropped_appointments(
 /// Lists the other batch's waiting reminders of dropped appointments.
 pub(super) fn find_related(
     plan: &mut Plan<'_>,
-    operator: &Operator,
     other: &Other<'_>,
     dropped: &Dropped,
     slots: &Slots,
     claims: &BTreeMap<RowKey, Claim>,
 ) -> Result<(), Refusal> {
     let batch = other.calendar.batch;
-    let mut outbox = OwnOutbox::open(operator)?;
+    let mut outbox = OwnOutbox::open(plan.operator)?;
 
     let mut gone = Slots::default();
     let mut fresh = Slots::default();
@@ -150,7 +149,7 @@ pub(super) fn find_related(
             continue;
         }
 
-        let row = sheet_rows::of_key(&*operator.read()?, &dedup_key)?.unwrap_or_default();
+        let row = sheet_rows::of_key(&*plan.operator.read()?, &dedup_key)?.unwrap_or_default();
         let note = SheetRow {
             number: None,
             appointment: Some(at.to_string()),

@@ -26,7 +26,7 @@ use crate::lists::stored::members::Known;
 use crate::model::content::Number;
 use crate::model::lifecycle::Status;
 use crate::model::mark;
-use crate::operations::{Operator, Refusal};
+use crate::operations::Refusal;
 use crate::store::inbox::lists::ties::{self, TieKind};
 
 /// The rows that plainly speak against messages, whichever batch has them. Each `u32` is a row.
@@ -72,7 +72,6 @@ type Found = (RowKey, TieKind, u32);
 /// Plans to hold the other batch's messages, except those that were held before for that cause.
 pub(super) fn find_holds(
     plan: &mut Plan<'_>,
-    operator: &Operator,
     other: &Other<'_>,
     statements: &Statements,
     slots: &Slots,
@@ -81,7 +80,7 @@ pub(super) fn find_holds(
     let mut found = refused_advertisements(other, statements);
     if other.calendar.batch.written.before.is_some() {
         let mut moved_rows = moved_rows;
-        if !moved_rows.is_empty() && !is_same_book(plan, operator, other)? {
+        if !moved_rows.is_empty() && !is_same_book(plan, other)? {
             moved_rows = &[];
         }
         found.extend(outdated_reminders(
@@ -92,7 +91,7 @@ pub(super) fn find_holds(
     let batch = other.calendar.batch;
     let related = plan.report.related.iter().map(|one| &one.dedup_key);
     let related = BTreeSet::from_iter(related);
-    let reader = operator.read()?;
+    let reader = plan.operator.read()?;
     for (key, kind, row) in found {
         let known = &other.members[&key];
         let tie = other.tie(plan, key, kind, known.appointment);
@@ -221,9 +220,9 @@ pub(super) fn newly_moved_rows(
 }
 
 /// Whether both batches have the same text, and share an appointment.
-fn is_same_book(plan: &Plan<'_>, operator: &Operator, other: &Other<'_>) -> Result<bool, Refusal> {
+fn is_same_book(plan: &Plan<'_>, other: &Other<'_>) -> Result<bool, Refusal> {
     let batch = other.calendar.batch;
-    if !other.has_text_of(plan) {
+    if !plan.options.has_text_of(batch) {
         return Ok(false);
     }
 
@@ -232,7 +231,7 @@ fn is_same_book(plan: &Plan<'_>, operator: &Operator, other: &Other<'_>) -> Resu
         let slot = |at| (key.number(), at, known.person.name, 0);
         theirs.0.extend(known.appointment.map(slot));
     }
-    for (key, claim) in load_claims(operator, &batch.key(), &other.members)? {
+    for (key, claim) in load_claims(plan.operator, &batch.key(), &other.members)? {
         theirs
             .0
             .insert((key.number(), claim.at, claim.person.name, 0));

@@ -38,7 +38,7 @@ use crate::lists::plan::appointments::Place;
 use crate::lists::plan::{Checked, Plan};
 use crate::lists::row::person::Person;
 use crate::lists::stored::calendar::Calendar;
-use crate::lists::stored::identity::{self, Batch};
+use crate::lists::stored::identity;
 use crate::lists::stored::members::{self, Known, Marks, Members};
 use crate::lists::stored::repeats::Repeats;
 use crate::model::content::Number;
@@ -104,10 +104,6 @@ impl Other<'_> {
         RowKey::new(&self.secret, number.e164(), &[])
     }
 
-    fn has_text_of(&self, plan: &Plan<'_>) -> bool {
-        plan.options.has_text_of(self.calendar.batch)
-    }
-
     fn is_advertisement(&self, known: &Known) -> bool {
         self.calendar.batch.is_advertising || known.is_marked
     }
@@ -128,12 +124,12 @@ impl Other<'_> {
 
 /// Refuses a new list whose text another server may send on the same day. That server has started its
 /// list before this one became the owner.
-fn refuse_text_of_other_server(plan: &Plan<'_>, batch: &Batch) -> Result<(), ListError> {
-    if !batch.is_new || plan.to_send().next().is_none() {
+fn refuse_text_of_other_server(plan: &Plan<'_>) -> Result<(), ListError> {
+    if !plan.batch.is_new || plan.to_send().next().is_none() {
         return Ok(());
     }
 
-    for other in &batch.of_other_servers {
+    for other in &plan.batch.of_other_servers {
         if plan.options.has_text_of(other) && other.last_due_ms() > plan.now_ms - DAY_MS {
             let Definition { name, host, .. } = other;
             return Err(ListError::Conflict(remark!(
@@ -184,12 +180,8 @@ fn names_matching(name: Option<u64>) -> RangeInclusive<Option<u64>> {
     }
 }
 
-pub(super) fn compare_with_other_batches(
-    plan: &mut Plan<'_>,
-    batch: &Batch,
-    operator: &Operator,
-) -> Result<(), ListError> {
-    let claims = load_claims(operator, &plan.composer.blank.dedup_key, plan.members)?;
+pub(super) fn compare_with_other_batches(plan: &mut Plan<'_>) -> Result<(), ListError> {
+    let claims = load_claims(plan.operator, &plan.composer.blank.dedup_key, plan.members)?;
     let slots = slots(plan);
     let dropped = dropped_appointments(plan, &claims, &slots);
     let statements = Statements::read(plan);
@@ -203,26 +195,26 @@ pub(super) fn compare_with_other_batches(
         return Ok(());
     }
 
-    refuse_text_of_other_server(plan, batch)?;
-    let batches = identity::latest_definitions(operator)?;
+    refuse_text_of_other_server(plan)?;
+    let batches = identity::latest_definitions(plan.operator)?;
     if !needs_messages {
-        return Ok(count_uncovered(plan, operator, &batches)?);
+        return Ok(count_uncovered(plan, &batches)?);
     }
 
     let has_appointments = plan.composer.has_appointments();
     let mut duplicates = BTreeMap::new();
-    let mut repeats = Repeats::read(operator, &plan.composer.blank.dedup_key)?;
+    let mut repeats = Repeats::read(plan.operator, &plan.composer.blank.dedup_key)?;
     free_reworded(plan, &mut repeats);
     let mut names = BTreeMap::new();
     for batch in &batches {
         names.insert(plan.composer.digest(&batch.name), batch.name.clone());
-        if !is_recent(plan, operator, batch) || batch.key() == plan.composer.blank.dedup_key {
+        if !is_recent(plan, batch) || batch.key() == plan.composer.blank.dedup_key {
             continue;
         }
 
         let wording = &plan.composer.wording;
         let (members, marks) =
-            members::load_to_compare(operator, batch, wording, has_appointments)?;
+            members::load_to_compare(plan.operator, batch, wording, has_appointments)?;
         let mut other = Other {
             members,
             marks,
@@ -233,7 +225,7 @@ pub(super) fn compare_with_other_batches(
             },
         };
 
-        discount_changes(plan, operator, &mut other)?;
+        discount_changes(plan, &mut other)?;
         require_same_class(plan, &other)?;
         let overlap = if has_appointments && batch.written.before.is_some() {
             find_overlap(plan, &other, &slots, &claims, &mut duplicates)
@@ -245,14 +237,14 @@ pub(super) fn compare_with_other_batches(
             rely_on(plan, &other, &duplicates);
         }
         if may_end_reliance {
-            end_reliance(plan, operator, &other, &duplicates, &repeats)?;
+            end_reliance(plan, &other, &duplicates, &repeats)?;
         }
         if !dropped.is_empty() && batch.source == OWN {
-            find_related(plan, operator, &other, &dropped, &slots, &claims)?;
+            find_related(plan, &other, &dropped, &slots, &claims)?;
         }
         if !plan.report.is_stopped_by_rows() {
             let moved_rows = newly_moved_rows(plan, &overlap, &claims);
-            find_holds(plan, operator, &other, &statements, &slots, &moved_rows)?;
+            find_holds(plan, &other, &statements, &slots, &moved_rows)?;
         }
         if is_worth_a_warning(plan, &other, &overlap) {
             plan.report.overlaps.push(overlap);
@@ -267,7 +259,7 @@ pub(super) fn compare_with_other_batches(
     }
 
     plan.claims.repeats = repeats;
-    count_uncovered(plan, operator, &batches)?;
+    count_uncovered(plan, &batches)?;
     leave_out_duplicates(plan, &duplicates);
     compare_claims(plan, claims);
     Ok(())
@@ -294,13 +286,13 @@ fn compare_claims(plan: &mut Plan<'_>, claims: BTreeMap<RowKey, Claim>) {
 /// Whether a batch is recent enough to be compared. Release 0.3.0 did not record the last send
 /// time, which can be far ahead in a batch with a time for each row. Such a batch is compared
 /// for as long as its keys are kept.
-fn is_recent(plan: &Plan<'_>, operator: &Operator, batch: &Definition) -> bool {
+fn is_recent(plan: &Plan<'_>, batch: &Definition) -> bool {
     let last_ms = match batch.last_time_ms {
         Some(last_ms) => last_ms,
         None if batch.written.at_columns.is_empty() => {
             batch.not_before_ms.unwrap_or(batch.created_at_ms)
         }
-        None => return !identity::is_too_old(operator, batch),
+        None => return !identity::is_too_old(plan.operator, batch),
     };
     last_ms > plan.now_ms - RECENT_MS
 }

@@ -14,7 +14,7 @@ use crate::lists::report::Overlap;
 use crate::lists::stored::members::{self, Known};
 use crate::lists::stored::repeats::Repeats;
 use crate::model::lifecycle::Status;
-use crate::operations::{Operator, Refusal};
+use crate::operations::Refusal;
 use crate::spreadsheet::table::Row;
 use crate::store::inbox::lists::ties::{self, Tie, TieKind};
 use crate::store::inbox::problems::uncovered::Cause;
@@ -67,12 +67,11 @@ pub(super) fn rely_on(plan: &mut Plan<'_>, other: &Other<'_>, duplicates: &BTree
 /// This batch's ties of one kind to the other batch's messages.
 fn ties_to(
     plan: &Plan<'_>,
-    operator: &Operator,
     other: &Other<'_>,
     kind: TieKind,
 ) -> Result<BTreeMap<RowKey, Tie>, Refusal> {
     let prefix = format!("{}:", other.calendar.batch.key());
-    let mut ties = ties::with_prefix(&*operator.read()?, &prefix, kind)?;
+    let mut ties = ties::with_prefix(&*plan.operator.read()?, &prefix, kind)?;
     ties.retain(|tie| tie.list == plan.calendar.batch.id());
     let with_key = |tie: Tie| Some((RowKey::parse(&tie.dedup_key)?, tie));
     Ok(ties.into_iter().filter_map(with_key).collect())
@@ -82,12 +81,11 @@ fn ties_to(
 /// row, as after that row was removed or reworded.
 pub(super) fn end_reliance(
     plan: &mut Plan<'_>,
-    operator: &Operator,
     other: &Other<'_>,
     duplicates: &BTreeMap<u32, String>,
     repeats: &Repeats,
 ) -> Result<(), Refusal> {
-    let mut ties = ties_to(plan, operator, other, TieKind::ReliedOn)?;
+    let mut ties = ties_to(plan, other, TieKind::ReliedOn)?;
     // An invalid row may be one of them.
     if ties.is_empty() || plan.report.invalid > 0 {
         return Ok(());
@@ -127,16 +125,12 @@ pub(super) fn end_reliance(
 /// Whoever cancels or rewords a message on which this batch relies is told to upload this one again.
 /// So the cancellation counts like that of a whole list, and the reworded message no longer stands
 /// for the row. A job's next run is no such decision.
-pub(super) fn discount_changes(
-    plan: &Plan<'_>,
-    operator: &Operator,
-    other: &mut Other<'_>,
-) -> Result<(), Refusal> {
+pub(super) fn discount_changes(plan: &Plan<'_>, other: &mut Other<'_>) -> Result<(), Refusal> {
     if plan.options.is_job {
         return Ok(());
     }
 
-    for (key, tie) in ties_to(plan, operator, other, TieKind::ReliedOn)? {
+    for (key, tie) in ties_to(plan, other, TieKind::ReliedOn)? {
         if let Some(known) = other.members.get_mut(&key)
             && !tie.is_of_reminder
             && known.content.is_some()
@@ -146,8 +140,8 @@ pub(super) fn discount_changes(
     }
 
     // A tie does not say which of a number's rows it is for.
-    let in_doubt = ties_to(plan, operator, other, TieKind::RewordedInDoubt)?;
-    for key in ties_to(plan, operator, other, TieKind::Reworded)?.into_keys() {
+    let in_doubt = ties_to(plan, other, TieKind::RewordedInDoubt)?;
+    for key in ties_to(plan, other, TieKind::Reworded)?.into_keys() {
         if let Some(known) = other.members.get_mut(&key) {
             known.was_reworded = in_doubt.range(key.siblings()).next().is_none();
         }
@@ -157,14 +151,10 @@ pub(super) fn discount_changes(
 
 /// Counts, for each of `batches`, the messages on which it relies and that this update removes, moves
 /// or rewords. A cancelled booking and a number that refuses want no message from any batch.
-pub(super) fn count_uncovered(
-    plan: &mut Plan<'_>,
-    operator: &Operator,
-    batches: &[Definition],
-) -> Result<(), Refusal> {
+pub(super) fn count_uncovered(plan: &mut Plan<'_>, batches: &[Definition]) -> Result<(), Refusal> {
     let composer = plan.composer;
     let prefix = format!("{}:", composer.blank.dedup_key);
-    let ties = ties::with_prefix(&*operator.read()?, &prefix, TieKind::ReliedOn)?;
+    let ties = ties::with_prefix(&*plan.operator.read()?, &prefix, TieKind::ReliedOn)?;
     let Some(update) = plan.update.as_ref().filter(|_| !ties.is_empty()) else {
         return Ok(());
     };
@@ -182,7 +172,7 @@ pub(super) fn count_uncovered(
     }
 
     let (stored, _) =
-        members::load_to_compare(operator, plan.calendar.batch, &composer.wording, false)?;
+        members::load_to_compare(plan.operator, plan.calendar.batch, &composer.wording, false)?;
     let changed = BTreeMap::from_iter(plan.new_texts().map(|row| (row.key, *row)));
     let removed = BTreeSet::from_iter(&update.removed);
     let mut uncovered = BTreeMap::<_, BTreeSet<_>>::new();

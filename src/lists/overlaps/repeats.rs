@@ -77,7 +77,7 @@ pub(super) fn require_same_class(plan: &Plan<'_>, other: &Other<'_>) -> Result<(
     let composer = plan.composer;
     let mut quoted = composer.quoted_columns();
     let is_same_for_all = !advertised.is_empty()
-        && other.has_text_of(plan)
+        && plan.options.has_text_of(other.calendar.batch)
         && quoted.all(|column| composer.roles(column).contains(&"name"));
     let is_unmarked = |row: &&Checked| {
         row.class != Class::Advertising && (is_same_for_all || advertised.contains(&row.wording))
@@ -244,24 +244,20 @@ impl<'a> SendingDays<'a> {
     }
 
     fn of_waiting(&mut self, not_before_ms: i64, is_advertising: bool) -> RangeInclusive<Date> {
-        let Self {
-            plan,
-            policy,
-            cache,
-        } = self;
+        let plan = self.plan;
         let due_ms = not_before_ms.max(plan.now_ms);
         let day = plan.calendar.day(due_ms);
         if !is_advertising {
             return day..=day;
         }
 
-        let days = cache.entry(due_ms).or_insert_with(|| {
+        let days = self.cache.entry(due_ms).or_insert_with(|| {
             let message = Message {
                 class: Class::Advertising,
                 expires_at_ms: None,
                 ..plan.composer.blank.clone()
             };
-            let goes_ms = policy.opens_at(&message, due_ms).unwrap_or(due_ms);
+            let goes_ms = self.policy.opens_at(&message, due_ms).unwrap_or(due_ms);
             day..=plan.calendar.day(goes_ms)
         });
         days.clone()

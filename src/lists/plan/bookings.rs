@@ -24,8 +24,7 @@ impl Booking {
         composer: &Composer<'_>,
         row: &Row<'_>,
     ) -> impl Iterator<Item = Self> + use<> {
-        let appointment = composer.appointment_time(row);
-        Self::of(Person::of(&composer.sheet_row(row)), appointment)
+        Self::of(composer.person(row), composer.appointment_time(row))
     }
 
     fn of(person: Person, appointment: Option<DateTime>) -> impl Iterator<Item = Self> {

@@ -13,13 +13,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::civil::DateTime;
-use rusqlite::Connection;
 
 use super::Plan;
 use super::bookings::{Booking, Bookings};
 use crate::lists::options::key::RowKey;
 use crate::lists::row::person::Person;
 use crate::lists::stored::members::{Known, has_failed};
+use crate::operations::Refusal;
 use crate::store::inbox::lists::sheet_rows::{self, SheetRow};
 
 /// What a row may have in common with its old message if it has no booking. Another customer may have
@@ -87,7 +87,7 @@ impl Plan<'_> {
     }
 
     /// The messages that did not arrive, and whose customers are among the new rows.
-    pub(crate) fn corrected_numbers(&self, inbox: &Connection) -> rusqlite::Result<Vec<RowKey>> {
+    pub(crate) fn corrected_numbers(&self) -> Result<Vec<RowKey>, Refusal> {
         let is_open = |known: &Known| has_failed(known) && known.has_row;
         if self.update.is_some() || !self.missing().any(|(_, known)| is_open(known)) {
             return Ok(Vec::new());
@@ -103,11 +103,12 @@ impl Plan<'_> {
             Vec::new()
         };
 
+        let inbox = self.operator.read()?;
         let added = self.additions.iter().map(|row| self.row(row.row));
         let added =
             BTreeSet::from_iter(added.map(|row| Likeness::of(&self.composer.booking(&row))));
         for (key, _) in self.missing().filter(|(_, known)| is_open(known)) {
-            if let Some(row) = sheet_rows::of_key(inbox, &self.composer.dedup_key(*key))?
+            if let Some(row) = sheet_rows::of_key(&inbox, &self.composer.dedup_key(*key))?
                 && added.contains(&Likeness::of(&row))
             {
                 found.insert(*key);

@@ -41,52 +41,36 @@ pub(crate) enum Doubt {
     OtherZone,
 }
 
-/// For each kind, the number of rows and the first of them.
+/// The rows of each kind.
 #[derive(Default)]
-pub(crate) struct Doubts(BTreeMap<Doubt, (usize, Vec<u32>)>);
+pub(crate) struct Doubts(BTreeMap<Doubt, Vec<u32>>);
 
 impl Doubts {
     pub(crate) fn note(&mut self, doubt: Doubt, row: u32) {
-        let (count, rows) = self.0.entry(doubt).or_default();
-        *count += 1;
-        if *count <= ROWS_NAMED {
-            rows.push(row);
-        }
+        self.0.entry(doubt).or_default().push(row);
     }
 
     pub(crate) fn warnings(&self) -> impl Iterator<Item = Remark> {
-        self.0.iter().map(|(doubt, (count, rows))| {
+        self.0.iter().map(|(doubt, rows)| {
             let (code, english, korean) = doubt.words();
-            let remark = Remark::new(code, english.to_owned(), korean.to_owned());
-            let first = Vec::from_iter(rows.iter().map(u32::to_string));
-            naming_rows(&first, *count, &remark)
+            naming_rows(rows, code, english, korean)
         })
     }
 }
 
-/// Appends the `first` of `count` row numbers to a remark.
-fn naming_rows(first: &[String], count: usize, remark: &Remark) -> Remark {
-    let Remark {
-        code,
-        text: english,
-        korean,
-        ..
-    } = remark;
-
+/// A remark that ends with the first of these row numbers.
+fn naming_rows(rows: &[u32], code: &str, english: &str, korean: &str) -> Remark {
+    let first = Vec::from_iter(rows.iter().take(ROWS_NAMED).map(u32::to_string));
     let list = first.join(", ");
-    let named = match (count, count - first.len()) {
-        (1, _) => remark!("", "{english}: row {list}", "{korean}: {list}행"),
-        (_, 0) => remark!("", "{english}: rows {list}", "{korean}: {list}행"),
+
+    match (rows.len(), rows.len() - first.len()) {
+        (1, _) => remark!(code, "{english}: row {list}", "{korean}: {list}행"),
+        (_, 0) => remark!(code, "{english}: rows {list}", "{korean}: {list}행"),
         (_, more) => remark!(
-            "",
+            code,
             "{english}: rows {list} and {more} more",
             "{korean}: {list}행 외 {more}개"
         ),
-    };
-
-    Remark {
-        code: code.clone(),
-        ..named
     }
 }
 
@@ -97,23 +81,16 @@ impl Plan<'_> {
             return None;
         }
 
-        let first = || rows.iter().take(ROWS_NAMED);
-        let numbers = Vec::from_iter(first().map(u32::to_string));
-        let named = naming_rows(&numbers, rows.len(), remark);
-
-        let names = first().filter_map(|row| self.composer.sheet_row(&self.row(*row)).name);
+        let first = rows.iter().take(ROWS_NAMED);
+        let names = first.filter_map(|row| self.composer.sheet_row(&self.row(*row)).name);
         let names = Vec::from_iter(names).join(", ");
-        let names = if names.is_empty() {
-            names
-        } else {
-            format!(" ({names})")
-        };
 
-        Some(Remark {
-            text: named.text + &names,
-            korean: named.korean + &names,
-            ..named
-        })
+        let mut named = naming_rows(rows, &remark.code, &remark.text, &remark.korean);
+        if !names.is_empty() {
+            named.text += &format!(" ({names})");
+            named.korean += &format!(" ({names})");
+        }
+        Some(named)
     }
 
     /// Notes what is odd about a row whose message will be queued or changed.

@@ -65,7 +65,7 @@ use crate::lists::row::compose::Composer;
 use crate::lists::row::objections::Objections;
 use crate::lists::stored::calendar::Calendar;
 use crate::lists::stored::identity::Batch;
-use crate::lists::stored::members::{Known, Marks, Members};
+use crate::lists::stored::members::{Known, Members};
 use crate::model::content::MessageType;
 use crate::model::lifecycle::Status;
 use crate::model::message::{Class, Message};
@@ -79,7 +79,7 @@ use crate::store::outbox::list_owner::GivenUp;
 
 const ROWS_MAX: usize = 200_000;
 /// Rows per lookup in the opt-outs.
-const OPT_OUT_CHUNK: usize = 1_000;
+pub(super) const OPT_OUT_CHUNK: usize = 1_000;
 
 /// A valid row, without its text.
 #[derive(Clone, Copy)]
@@ -107,17 +107,11 @@ pub(super) struct Checked {
 
 /// An upload's inputs, and the decisions made so far. Each `u32` is a row number.
 pub(super) struct Plan<'a> {
+    pub(super) operator: &'a Operator,
+    pub(super) batch: &'a Batch,
     pub(super) composer: &'a Composer<'a>,
     /// The batch's messages before this upload.
     pub(super) members: &'a Members,
-    /// The batch's stored marks.
-    pub(super) marks: &'a Marks,
-    /// A restore may have lost uploads, so every new, moved and returning row is held.
-    pub(super) may_lack_rows: bool,
-    /// The whole list is on hold, so every new and changed row is held.
-    pub(super) is_on_hold: bool,
-    /// See [`Batch::restored_at_ms`].
-    pub(super) restored_at_ms: Option<i64>,
     /// The lists with this name or text that were given up with their server.
     predecessors: Vec<&'a GivenUp>,
     pub(super) settings: &'a Settings,
@@ -195,12 +189,10 @@ impl<'a> Plan<'a> {
             .retain(|old| old.list.name == batch.definition.name || options.has_text_of(&old.list));
 
         let mut plan = Self {
+            operator,
+            batch,
             composer,
             members: &batch.members,
-            marks: &batch.marks,
-            may_lack_rows: batch.may_lack_rows,
-            is_on_hold: batch.is_on_hold,
-            restored_at_ms: batch.restored_at_ms,
             predecessors,
             pairing: Pairing::default(),
             read_ahead: BTreeMap::new(),
@@ -256,7 +248,7 @@ impl<'a> Plan<'a> {
                 .take(OPT_OUT_CHUNK)
                 .filter_map(|row| plan.read(&row))
                 .collect();
-            plan.add(operator, to_queue)?;
+            plan.add(to_queue)?;
         }
 
         for row in composer.mailing.sheet().hidden_rows() {
@@ -269,12 +261,6 @@ impl<'a> Plan<'a> {
         plan.reject_changed_numbers();
         plan.hold_renumbered_stops();
         Ok(plan)
-    }
-
-    /// Step 7, after which no decision changes.
-    pub(super) fn finish(&mut self) {
-        self.summarize();
-        self.count_notes();
     }
 
     /// Whether the earlier message has another text, or is about another appointment.
@@ -338,9 +324,9 @@ impl<'a> Plan<'a> {
     }
 
     /// Adds rows to `additions`, with what the opt-outs and `[limits] same_text` say about them.
-    fn add(&mut self, operator: &Operator, rows: Vec<(Checked, Message)>) -> Result<(), ListError> {
+    fn add(&mut self, rows: Vec<(Checked, Message)>) -> Result<(), ListError> {
         let messages = Vec::from_iter(rows.iter().map(|(_, message)| message));
-        let opted_out = verdict::opted_out(operator, &messages);
+        let opted_out = verdict::opted_out(self.operator, &messages);
         if opted_out.len() != rows.len() {
             return Err(ListError::TryAgain(remark!(
                 "OPT_OUTS",
@@ -349,7 +335,7 @@ impl<'a> Plan<'a> {
             )));
         }
 
-        let reader = operator.read()?;
+        let reader = self.operator.read()?;
         let recent = RecentTexts::read(&reader, self.settings)?;
         for ((row, message), is_opted_out) in rows.into_iter().zip(opted_out) {
             let repeats_sent_text = match &recent {
@@ -434,11 +420,12 @@ impl<'a> Plan<'a> {
         let known = self.members.get(&row.key);
         self.pairing.to_hold.contains(&row.row)
             || self.was_due_before_move(row)
-            || self.is_on_hold
+            || self.batch.is_on_hold
                 && known.is_none_or(|known| {
                     known.status != Some(Status::Pending) || self.is_outdated(row, known)
                 })
-            || self.may_lack_rows && known.is_none_or(|known| known.may_return || row.has_moved)
+            || self.batch.may_lack_rows
+                && known.is_none_or(|known| known.may_return || row.has_moved)
             || known.is_some_and(|known| known.is_held_by_hand() || known.waits_in_doubt())
     }
 
@@ -472,6 +459,16 @@ impl<'a> Plan<'a> {
     pub(super) fn outgoing(&self, row: u32) -> Message {
         let mut input = self.message(row);
         render::predict(self.settings, &mut input).apply(input)
+    }
+
+    /// The message that is stored for a row that is queued or changed.
+    pub(super) fn to_store(&self, row: &Checked) -> Message {
+        Message {
+            class: row.class,
+            not_before_ms: self.postponed_ms(row).unwrap_or(row.timing.not_before_ms),
+            expires_at_ms: row.timing.expires_at_ms,
+            ..self.message(row.row)
+        }
     }
 
     /// Composes the message of a valid row again, with the key that the plan gave it.

@@ -311,7 +311,7 @@ impl Plan<'_> {
                 known_names.insert((mark::time(at), known.person.name, known.content), name);
             }
         }
-        let marks = self.marks.range(keys).flat_map(|(_, marks)| marks);
+        let marks = self.batch.marks.range(keys).flat_map(|(_, marks)| marks);
         let mut used_names = BTreeSet::from_iter(known_names.values().copied());
         used_names.extend(marks.filter_map(|mark| mark.name));
 
@@ -339,7 +339,7 @@ impl Plan<'_> {
             not_before_ms,
             expires_at_ms,
         } = row.timing;
-        self.may_lack_rows
+        self.batch.may_lack_rows
             && not_before_ms <= self.now_ms
             && !row.timing.has_expired(not_before_ms)
             && row

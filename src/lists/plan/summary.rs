@@ -10,7 +10,8 @@ use crate::model::remark_code;
 use crate::operations::text::words;
 
 impl Plan<'_> {
-    pub(crate) fn summarize(&mut self) {
+    /// Step 7, after which no decision changes.
+    pub(crate) fn finish(&mut self) {
         for row in Vec::from_iter(self.to_change().chain(self.to_send()).copied()) {
             self.doubt(&row);
         }
@@ -32,6 +33,7 @@ impl Plan<'_> {
         self.name_reported_rows();
         self.count_additions();
         self.choose_samples();
+        self.count_notes();
     }
 
     /// Adds the customer's name and appointment to each row that the report lists.
@@ -101,11 +103,7 @@ impl Plan<'_> {
                 && !stopped.contains(&row.key)
         });
 
-        waiting
-            .chain(self.to_send())
-            .chain(self.to_change())
-            .map(|row| row.row)
-            .collect()
+        waiting.chain(self.new_texts()).map(|row| row.row).collect()
     }
 
     fn sample(&self, row: u32) -> Sample {

@@ -72,12 +72,10 @@ impl Unreadable {
         } else if let Some(key) = composer.key_of(row) {
             self.recipients.insert(key.recipient);
         } else {
-            let Person { name, key_cell } = Person::of(&composer.sheet_row(row));
+            let Person { name, key_cell } = composer.person(row);
             self.names.extend(name);
             self.key_cells.extend(key_cell);
-            if let Some((_, appointment)) = composer.appointment(row) {
-                self.appointments.insert(appointment.at);
-            }
+            self.appointments.extend(composer.appointment_time(row));
             self.clues.insert((name.is_some(), key_cell.is_some()));
         }
     }

@@ -8,14 +8,14 @@ use crate::lists::options::key::RowKey;
 use crate::lists::options::schedule::Timing;
 use crate::lists::plan::{Checked, Plan};
 use crate::lists::report::{RowAction, RowChange, UpdateReport};
+use crate::operations::Refusal;
 use crate::operations::sources::store::OwnOutbox;
 use crate::operations::text::words;
-use crate::operations::{Operator, Refusal};
 use crate::store::inbox::lists::sheet_rows::{self, SheetRow};
 use crate::store::outbox::sqlite::batches;
 
 /// Counts and lists the changes.
-pub(crate) fn report_update(plan: &mut Plan<'_>, operator: &Operator) -> Result<(), Refusal> {
+pub(crate) fn report_update(plan: &mut Plan<'_>) -> Result<(), Refusal> {
     let Some(update) = &plan.update else {
         return Ok(());
     };
@@ -40,8 +40,8 @@ pub(crate) fn report_update(plan: &mut Plan<'_>, operator: &Operator) -> Result<
         .into_iter()
         .flat_map(|(action, keys)| keys.into_iter().map(move |key| (action, key)));
 
-    let mut outbox = OwnOutbox::open(operator)?;
-    let inbox = operator.read()?;
+    let mut outbox = OwnOutbox::open(plan.operator)?;
+    let inbox = plan.operator.read()?;
     let mut changes = Vec::new();
     for (action, key) in all.take(UpdateReport::LISTED_MAX) {
         changes.push(describe(plan, &inbox, &mut outbox, action, key)?);

@@ -12,7 +12,6 @@ use crate::lists::options::schedule::{Common, SENDING_DAY};
 use crate::lists::plan::Plan;
 use crate::lists::row::compose::Composer;
 use crate::lists::row::row_times::RowTimes;
-use crate::lists::stored::identity::Batch;
 use crate::model::message::Class;
 use crate::model::remark_code;
 use crate::spreadsheet::list::filter::Condition;
@@ -27,7 +26,8 @@ pub(crate) fn key_names(composer: &Composer<'_>) -> Vec<String> {
 }
 
 /// The batch's definition after this upload.
-pub(crate) fn redefine(plan: &Plan<'_>, batch: &Batch) -> Definition {
+pub(crate) fn redefine(plan: &Plan<'_>) -> Definition {
+    let batch = plan.batch;
     let mut definition = batch.definition.clone();
     let options = plan.options;
     definition.is_from_job = options.is_job;
@@ -92,11 +92,7 @@ pub(crate) fn redefine(plan: &Plan<'_>, batch: &Batch) -> Definition {
             .next()
             .zip(numbers.next_back())
             .is_some_and(|(first, last)| first != last);
-        let expires = options.expires.clone().or(definition.written.expires);
-        definition.written = Written {
-            expires,
-            ..to_remember(options, plan.composer, has_several_numbers)
-        };
+        definition.written = to_remember(plan, has_several_numbers);
 
         if batch.is_new || options.at.is_some() || !options.at_columns.is_empty() {
             definition.at = options.at.clone();
@@ -116,9 +112,10 @@ pub(crate) fn redefine(plan: &Plan<'_>, batch: &Batch) -> Definition {
 
 /// Whether this upload changes what later ones inherit, so that it must be saved even if it changes
 /// no message.
-pub(crate) fn has_new_options(plan: &Plan<'_>, batch: &Batch) -> bool {
+pub(crate) fn has_new_options(plan: &Plan<'_>) -> bool {
+    let batch = plan.batch;
     let old = &batch.definition;
-    let new = &redefine(plan, batch);
+    let new = &redefine(plan);
 
     let deadline = |one: &Definition| {
         let ends_with_day = one.written.expires.as_deref() == Some(SENDING_DAY);
@@ -158,7 +155,8 @@ pub(crate) fn has_new_options(plan: &Plan<'_>, batch: &Batch) -> bool {
 /// Warns if an update sets times under which no later row could be sent. Those times are saved only
 /// if the update also has work on rows. This is not an error, because a scheduled job can run after
 /// its own deadline with nothing to do.
-pub(crate) fn review_new_times(plan: &mut Plan<'_>, batch: &Definition, times: Common) {
+pub(crate) fn review_new_times(plan: &mut Plan<'_>, times: Common) {
+    let batch = &plan.batch.definition;
     let upcoming_ms = times.not_before_ms.filter(|time_ms| *time_ms > plan.now_ms);
     let has_new_times = plan.options.update
         && plan.report.has_new_options
@@ -189,11 +187,9 @@ pub(crate) fn review_new_times(plan: &mut Plan<'_>, batch: &Definition, times: C
 
 /// The options that the batch stores. A text or a condition that may be about one person is
 /// omitted.
-fn to_remember(
-    options: &ListOptions,
-    composer: &Composer<'_>,
-    has_several_numbers: bool,
-) -> Written {
+fn to_remember(plan: &Plan<'_>, has_several_numbers: bool) -> Written {
+    let (options, composer) = (plan.options, plan.composer);
+    let earlier = &plan.batch.definition.written;
     let is_impersonal = |text: &&String| {
         let column =
             Condition::parse(text).and_then(|condition| composer.mailing.column(condition.column));
@@ -217,7 +213,7 @@ fn to_remember(
     Written {
         at_columns: options.at_columns.clone(),
         before: options.before.clone(),
-        expires: options.expires.clone(),
+        expires: options.expires.clone().or(earlier.expires.clone()),
         subject,
         text,
         column: options.column.clone(),

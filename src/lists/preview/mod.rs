@@ -17,15 +17,10 @@ use crate::lists::options::schedule::Common;
 use crate::lists::plan::Plan;
 use crate::lists::report::ColumnRoles;
 use crate::spreadsheet::list;
-use crate::store::outbox::batches::Definition;
 
 /// Completes the report with the batch, the columns and the confirmation code.
-pub(super) fn describe(
-    plan: &mut Plan<'_>,
-    batch: &Definition,
-    times: Common,
-    given_code: Option<&str>,
-) {
+pub(super) fn describe(plan: &mut Plan<'_>, times: Common, given_code: Option<&str>) {
+    let batch = &plan.batch.definition;
     let report = &mut plan.report;
     let composer = plan.composer;
     let options = plan.options;

@@ -6,30 +6,28 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::base::clock::{self, DAY_MS};
 use crate::lists::options::key::RowKey;
-use crate::lists::plan::{Checked, Plan, left_out};
+use crate::lists::plan::{Checked, OPT_OUT_CHUNK, Plan, left_out};
 use crate::lists::report::outlook::{EarlierList, Outlook, Waiting};
 use crate::lists::row::remark::RowRemark;
 use crate::lists::stored::identity;
 use crate::lists::stored::members::{self, Known};
 use crate::model::lifecycle::Status;
 use crate::model::message::{Class, Message};
+use crate::operations::Refusal;
 use crate::operations::opt_outs::verdict;
-use crate::operations::{Operator, Refusal};
 use crate::policy::Policy;
 use crate::spreadsheet::meaning::{Basis, Objection};
 use crate::spreadsheet::table::Row;
 use crate::store::outbox::batches::Definition;
 
-/// Rows per lookup in the opt-outs.
-const OPT_OUT_CHUNK: usize = 1_000;
 const NAMED_MAX: usize = 200;
 /// A list may have gone today if it was due this recently. A hold or an outage can delay it.
 const DELAY_MAX_MS: i64 = 7 * DAY_MS;
 
-pub(crate) fn outlook(plan: &Plan<'_>, operator: &Operator) -> Result<Outlook, Refusal> {
+pub(crate) fn outlook(plan: &Plan<'_>) -> Result<Outlook, Refusal> {
     let first = plan.new_texts().next();
     let with_common_time = first.filter(|_| plan.composer.row_times.is_none());
-    let (refused_texts, refused_advertising) = count_refusals(plan, operator);
+    let (refused_texts, refused_advertising) = count_refusals(plan);
 
     Ok(Outlook {
         is_advertising: plan.composer.is_advertising,
@@ -39,7 +37,7 @@ pub(crate) fn outlook(plan: &Plan<'_>, operator: &Operator) -> Result<Outlook, R
         sends_ms: send_times_ms(plan),
         waits_until_ms: with_common_time.and_then(|row| wait_ms(plan, row)),
         ends_with_day: first.is_some_and(|row| ends_with_day(plan, row)),
-        earlier: earlier_list(plan, operator)?,
+        earlier: earlier_list(plan)?,
         opted_out: opted_out_rows(plan),
         waiting: waiting_rows(plan),
     })
@@ -47,7 +45,7 @@ pub(crate) fn outlook(plan: &Plan<'_>, operator: &Operator) -> Result<Outlook, R
 
 /// How many of the new messages go to customers who have refused all texts, and how many to those
 /// who have refused advertising.
-fn count_refusals(plan: &Plan<'_>, operator: &Operator) -> (usize, usize) {
+fn count_refusals(plan: &Plan<'_>) -> (usize, usize) {
     let mailing = &plan.composer.mailing;
     // Only in these columns can a plain refusal have failed to stop its row.
     let overruled = mailing.ignored_columns().chain(mailing.filter.columns());
@@ -83,7 +81,7 @@ fn count_refusals(plan: &Plan<'_>, operator: &Operator) -> (usize, usize) {
     };
     for rows in others.chunks(OPT_OUT_CHUNK) {
         let messages = Vec::from_iter(rows.iter().map(as_advertising));
-        let verdicts = verdict::opted_out(operator, &Vec::from_iter(&messages));
+        let verdicts = verdict::opted_out(plan.operator, &Vec::from_iter(&messages));
         advertising += verdicts.into_iter().filter(|refuses| *refuses).count();
     }
     (texts, advertising)
@@ -204,8 +202,8 @@ fn is_served_by_other_row(plan: &Plan<'_>, row: &Row<'_>, going: &BTreeSet<u32>)
 
 /// The latest list of today that has over half of the file's numbers, or whose own numbers are
 /// mostly in the file.
-fn earlier_list(plan: &Plan<'_>, operator: &Operator) -> Result<Option<EarlierList>, Refusal> {
-    let mut batches = identity::latest_definitions(operator)?;
+fn earlier_list(plan: &Plan<'_>) -> Result<Option<EarlierList>, Refusal> {
+    let mut batches = identity::latest_definitions(plan.operator)?;
     batches.retain(|batch| {
         let due_ms = batch.last_time_ms.unwrap_or(batch.created_at_ms);
         batch.name != plan.calendar.batch.name && due_ms > plan.now_ms - DELAY_MAX_MS
@@ -220,18 +218,17 @@ fn earlier_list(plan: &Plan<'_>, operator: &Operator) -> Result<Option<EarlierLi
 
     let mut found = Vec::new();
     for batch in &batches {
-        found.extend(compare_numbers(plan, operator, batch, &numbers)?);
+        found.extend(compare_numbers(plan, batch, &numbers)?);
     }
     Ok(found.into_iter().max_by_key(|list| list.time_ms))
 }
 
 fn compare_numbers(
     plan: &Plan<'_>,
-    operator: &Operator,
     batch: &Definition,
     numbers: &BTreeSet<String>,
 ) -> Result<Option<EarlierList>, Refusal> {
-    let members = members::load(operator, batch)?;
+    let members = members::load(plan.operator, batch)?;
 
     let today = plan.calendar.day(plan.now_ms);
     let went_today_ms = |known: &Known| {

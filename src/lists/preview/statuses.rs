@@ -6,7 +6,7 @@ use crate::base::text::remark::{Remark, remark};
 use crate::lists::options::key::RowKey;
 use crate::lists::plan::Plan;
 use crate::lists::stored::statuses::{SeenValues, digest, parse};
-use crate::operations::{Operator, Refusal};
+use crate::operations::Refusal;
 use crate::spreadsheet::list::statuses;
 use crate::spreadsheet::meaning::Topic;
 use crate::store::inbox::lists::sheet_rows;
@@ -30,10 +30,7 @@ pub(crate) fn possible_status_columns(plan: &Plan<'_>) -> Vec<u32> {
 }
 
 /// Names the rows that will go although their status has changed, or is new to the batch.
-pub(crate) fn status_warnings(
-    plan: &Plan<'_>,
-    operator: &Operator,
-) -> Result<Vec<Remark>, Refusal> {
+pub(crate) fn status_warnings(plan: &Plan<'_>) -> Result<Vec<Remark>, Refusal> {
     let mailing = &plan.composer.mailing;
     let batch = plan.calendar.batch;
     let columns = possible_status_columns(plan);
@@ -42,7 +39,7 @@ pub(crate) fn status_warnings(
     }
 
     let going = plan.going_rows();
-    let seen = SeenValues::read(operator, batch)?;
+    let seen = SeenValues::read(plan.operator, batch)?;
     let mut decided = plan.composer.decided_columns();
     decided.extend(mailing.ignored_columns());
 
@@ -72,7 +69,7 @@ pub(crate) fn status_warnings(
 
         // The rows whose own value has changed.
         let wanted = digest(&seen.secret, heading);
-        sheet_rows::visit_statuses(&*operator.read()?, &batch.key(), |key, stored| {
+        sheet_rows::visit_statuses(&*plan.operator.read()?, &batch.key(), |key, stored| {
             if let Some(row) = RowKey::parse(key).and_then(|key| plan.in_file.get(&key))
                 && going.contains(&row.row)
                 && let Some([_, old]) = parse(stored).iter().find(|[heading, _]| *heading == wanted)

@@ -1,7 +1,5 @@
 //! What the sender should know before confirming. None of it stops an upload.
 
-use rusqlite::Connection;
-
 use super::forecast::{Excess, limit_warnings};
 use crate::base::clock;
 use crate::base::text::format;
@@ -13,18 +11,13 @@ use crate::lists::row::text::{self, Placeholder};
 use crate::lists::stored::members;
 use crate::model::message::{Class, Message};
 use crate::model::remark_code;
+use crate::operations::Refusal;
 use crate::policy::{Policy, Verdict};
-use crate::store::inbox;
-use crate::store::outbox::batches::Written;
 
 const HALF_A_YEAR_MS: i64 = 183 * 86_400_000;
 const RESTORE_WARNING_MS: i64 = 30 * 86_400_000;
 
-pub(crate) fn warnings(
-    plan: &Plan<'_>,
-    inbox: &Connection,
-    excess: &Excess,
-) -> rusqlite::Result<Vec<Remark>> {
+pub(crate) fn warnings(plan: &Plan<'_>, excess: &Excess) -> Result<Vec<Remark>, Refusal> {
     let mailing = &plan.composer.mailing;
     let mut all = Vec::new();
 
@@ -51,23 +44,24 @@ pub(crate) fn warnings(
     if plan.report.new > 0 || plan.to_change().next().is_some() {
         all.extend(holds(plan));
         all.extend(plan.warning_of_move());
-        all.extend(corrected_numbers(plan, inbox)?);
+        all.extend(corrected_numbers(plan)?);
         all.extend(limit_warnings(plan, excess));
         all.extend(unread_time(plan));
         all.extend(past_deadline(plan));
         all.extend(policy(plan));
         all.extend(plan.postponed_rows());
         all.extend(kakao_notes(plan));
-        if plan.members.is_empty() && !plan.may_lack_rows {
-            all.extend(restored(inbox)?);
+        if plan.members.is_empty() && !plan.batch.may_lack_rows {
+            all.extend(restored(plan));
         }
     }
+    all.extend(dropped_condition(plan));
     Ok(all)
 }
 
 /// Warns that the upload keeps failed messages from being resent.
-fn corrected_numbers(plan: &Plan<'_>, inbox: &Connection) -> rusqlite::Result<Option<Remark>> {
-    let count = plan.corrected_numbers(inbox)?.len();
+fn corrected_numbers(plan: &Plan<'_>) -> Result<Option<Remark>, Refusal> {
+    let count = plan.corrected_numbers()?.len();
     Ok((count > 0).then(|| {
         remark!(
             "CORRECTED_NUMBERS",
@@ -88,10 +82,10 @@ fn adds_rows(plan: &Plan<'_>) -> bool {
 
 /// Warns that a restore or the list's own hold reaches the new rows.
 fn holds(plan: &Plan<'_>) -> Option<Remark> {
-    if plan.may_lack_rows {
+    if plan.batch.may_lack_rows {
         let holds_rows = adds_rows(plan) || plan.to_change().any(|row| row.has_moved);
         holds_rows.then(held_after_restore)
-    } else if plan.is_on_hold {
+    } else if plan.batch.is_on_hold {
         Some(remark!(
             "LIST_HOLD",
             "the whole list is on hold, so its new and changed rows are held too, until the list is released",
@@ -104,7 +98,7 @@ fn holds(plan: &Plan<'_>) -> Option<Remark> {
 
 /// Warns of a condition that the last upload had and this one lacks. It would send to everybody
 /// who was left out before.
-pub(crate) fn dropped_condition(plan: &Plan<'_>, earlier: &Written) -> Option<Remark> {
+fn dropped_condition(plan: &Plan<'_>) -> Option<Remark> {
     if !adds_rows(plan) {
         return None;
     }
@@ -114,6 +108,7 @@ pub(crate) fn dropped_condition(plan: &Plan<'_>, earlier: &Written) -> Option<Re
         Ok(column) => !mailing.filter.tests(column),
         Err(_) => plan.update.is_some(),
     };
+    let earlier = &plan.batch.definition.written;
     let name = earlier.filtered.iter().find(is_dropped)?;
 
     Some(remark!(
@@ -328,13 +323,13 @@ fn held_after_restore() -> Remark {
 
 /// Warns of a recent restore. On a new machine, a batch that was started after the backup looks
 /// new.
-fn restored(inbox: &Connection) -> rusqlite::Result<Option<Remark>> {
-    let is_recent = inbox::last_adoption_ms(inbox)? > Some(clock::wall_ms() - RESTORE_WARNING_MS);
-    Ok((is_recent || inbox::needs_adopt(inbox)?.is_some()).then(|| {
+fn restored(plan: &Plan<'_>) -> Option<Remark> {
+    let is_recent = plan.batch.restored_at_ms > Some(plan.now_ms - RESTORE_WARNING_MS);
+    is_recent.then(|| {
         remark!(
             "RESTORED",
             "this server's data was restored or moved recently. If you uploaded this list after the backup, check the vendor's history first",
             "최근에 서버 데이터를 복원하거나 옮겼습니다. 백업 이후에 올린 적이 있는 명단이면 업체의 발송 내역을 먼저 확인해 주세요"
         )
-    }))
+    })
 }

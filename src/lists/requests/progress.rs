@@ -50,21 +50,12 @@ pub(crate) struct BatchSummary {
 
 impl From<Definition> for BatchSummary {
     fn from(batch: Definition) -> Self {
-        let key_column = Some(batch.key_columns().join(", ")).filter(|names| !names.is_empty());
-        let Definition {
-            name,
-            source,
-            template,
-            created_at_ms,
-            ..
-        } = batch;
-
         Self {
-            name,
-            source,
-            key_column,
-            template,
-            created_at_ms,
+            key_column: Some(batch.key_columns().join(", ")).filter(|names| !names.is_empty()),
+            name: batch.name,
+            source: batch.source,
+            template: batch.template,
+            created_at_ms: batch.created_at_ms,
         }
     }
 }

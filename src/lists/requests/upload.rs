@@ -24,7 +24,7 @@ use crate::lists::preview::expiry::check_expiry;
 use crate::lists::preview::forecast::forecast;
 use crate::lists::preview::outlook::outlook;
 use crate::lists::preview::statuses::status_warnings;
-use crate::lists::preview::warnings::{self, dropped_condition, warnings};
+use crate::lists::preview::warnings::{self, warnings};
 use crate::lists::preview::{confirmation, describe};
 use crate::lists::report::ListReport;
 use crate::lists::row::compose::{self, Composer};
@@ -159,16 +159,13 @@ impl ListOptions {
         let given = self.without_dropped_columns(&batch.definition);
         let mut mailing = Mailing::new(&sheets, &given.choices(), agent.region)?;
         let mut options = self.continuing(&batch.definition, &mailing);
-        let (name, text, subject) = (
+        let template = compose::template(
             self.template.as_ref(),
             self.text.as_ref(),
             self.subject.as_ref(),
-        );
-        let template = compose::template(name, text, subject, &operator.settings)?;
-        options.keep_quoted_columns(
-            &batch.definition,
-            &Vec::from_iter(template.variable_names()),
-        );
+            &operator.settings,
+        )?;
+        options.keep_quoted_columns(&batch.definition, &template.variable_names());
         let options = &options;
         if options.conditions != given.conditions {
             erased_conditions::require_intact(&options.conditions)?;
@@ -188,6 +185,7 @@ impl ListOptions {
         let names = Names::under(&*operator.read()?, &operator.settings)?;
         let composer = Composer::new(
             mailing,
+            template,
             options,
             &batch.definition,
             times,
@@ -207,19 +205,19 @@ impl ListOptions {
         };
         let mut plan = Plan::new(operator, &composer, &batch, options, update)?;
         if !options.is_trial {
-            compare_with_other_batches(&mut plan, &batch, operator)?;
+            compare_with_other_batches(&mut plan)?;
         }
         plan.finish();
-        check_age(operator, &plan)?;
+        check_age(&plan)?;
         let _ = kill::point(if confirmation.is_some() {
             "list-planned"
         } else {
             "list-previewed"
         });
 
-        report_update(&mut plan, operator)?;
-        plan.report.has_new_options = has_new_options(&plan, &batch);
-        describe(&mut plan, &batch.definition, times, confirmation);
+        report_update(&mut plan)?;
+        plan.report.has_new_options = has_new_options(&plan);
+        describe(&mut plan, times, confirmation);
 
         // Refuse a plan that must not be applied.
         if confirmation.is_some() && confirmation != plan.report.confirmation.as_deref() {
@@ -255,23 +253,20 @@ impl ListOptions {
         // Add the forecast and the warnings.
         let excess = forecast(&mut plan, &*operator.read()?)?;
         let expiring = check_expiry(&plan)?;
-        let others = warnings(&plan, &*operator.read()?, &excess)?;
-        plan.report.warnings = [status_warnings(&plan, operator)?, others].concat();
-        let dropped = dropped_condition(&plan, &batch.definition.written);
-        plan.report
-            .warnings
-            .extend(dropped.into_iter().chain(expiring));
-        review_new_times(&mut plan, &batch.definition, times);
+        let others = warnings(&plan, &excess)?;
+        plan.report.warnings = [status_warnings(&plan)?, others].concat();
+        plan.report.warnings.extend(expiring);
+        review_new_times(&mut plan, times);
         if self.update && batch.is_new && !self.is_job {
             let warning = warnings::nothing_to_update(&batch.definition.name);
             plan.report.warnings.push(warning);
         }
 
         if self.wants_outlook {
-            plan.report.outlook = outlook(&plan, operator)?;
+            plan.report.outlook = outlook(&plan)?;
         }
         if confirmation.is_some() {
-            plan.report.queued = Some(queue(operator, &mut plan, &batch, who)?);
+            plan.report.queued = Some(queue(&mut plan, who)?);
             // The list is queued, whether or not an earlier refusal can be ended.
             let _ = operator.accept_unused(self.key());
             // The rows that were left to another list may be in another part of this one, or invalid.
@@ -311,31 +306,25 @@ pub(crate) fn read_sheets(file: &[u8], region: Region) -> Result<Vec<Sheet>, Rem
 }
 
 fn unreadable(error: io::Error) -> Remark {
-    if error.to_string() == UNKNOWN_ENCODING {
-        return remark!(
-            "UNREADABLE_FILE",
-            "{error}",
-            "UTF-8도 아니고 온전한 CP949도 아닌 파일입니다. 엑셀에서 열어 xlsx나 CSV(UTF-8)로 저장해 주세요"
-        );
-    }
-
-    remark!(
-        "UNREADABLE_FILE",
-        "{error}",
+    let text = error.to_string();
+    let korean = if text == UNKNOWN_ENCODING {
+        "UTF-8도 아니고 온전한 CP949도 아닌 파일입니다. 엑셀에서 열어 xlsx나 CSV(UTF-8)로 저장해 주세요"
+    } else {
         "파일을 읽을 수 없거나 너무 큽니다. 필요한 열만 남기고 암호 없이 xlsx나 CSV로 저장해 주세요"
-    )
+    };
+    Remark::new("UNREADABLE_FILE", text, korean.to_owned())
 }
 
 /// Refuses new rows whose earlier keys retention may have deleted. A list of appointments can go on
 /// for years, because a reminder that was due within the retention of keys is still known.
-pub(crate) fn check_age(operator: &Operator, plan: &Plan<'_>) -> Result<(), ListError> {
-    let oldest_ms = plan.now_ms - clock::ms(operator.settings.retention.keys);
+pub(crate) fn check_age(plan: &Plan<'_>) -> Result<(), ListError> {
+    let oldest_ms = plan.now_ms - clock::ms(plan.settings.retention.keys);
     let may_be_forgotten = |row: &Checked| {
         row.appointment
             .is_none_or(|own| plan.calendar.first_due_ms(own, row.timing) < oldest_ms)
     };
 
-    if is_too_old(operator, plan.calendar.batch) && plan.to_send().any(may_be_forgotten) {
+    if is_too_old(plan.operator, plan.calendar.batch) && plan.to_send().any(may_be_forgotten) {
         return Err(ListError::Conflict(too_old()));
     }
     Ok(())

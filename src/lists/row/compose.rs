@@ -72,18 +72,13 @@ pub(crate) struct Composer<'a> {
 impl<'a> Composer<'a> {
     pub(crate) fn new(
         mut mailing: Mailing<'a>,
+        template: Template,
         options: &ListOptions,
         batch: &Definition,
         times: Common,
         names: &Names,
         settings: &Settings,
     ) -> Result<Self, ListError> {
-        let template = template(
-            options.template.as_ref(),
-            options.text.as_ref(),
-            options.subject.as_ref(),
-            settings,
-        )?;
         let kind = options
             .kind
             .as_deref()
@@ -246,12 +241,11 @@ impl<'a> Composer<'a> {
 
     /// The key from a row's phone number and key cells, even if its other cells are invalid.
     pub(crate) fn key_of(&self, row: &Row<'_>) -> Option<RowKey> {
-        let number = self.number(row).ok()?;
-        Some(RowKey::new(
-            &self.secret,
-            number.e164(),
-            &self.key_cells(row),
-        ))
+        Some(self.key_with(&self.number(row).ok()?, row))
+    }
+
+    fn key_with(&self, number: &Number, row: &Row<'_>) -> RowKey {
+        RowKey::new(&self.secret, number.e164(), &self.key_cells(row))
     }
 
     /// The region in which the batch was started, unless it is still the current one.
@@ -270,7 +264,7 @@ impl<'a> Composer<'a> {
             .iter()
             .filter_map(|digits| Number::parse(digits, self.first_region).ok())
             .filter(|former| *former != number)
-            .map(|former| RowKey::new(&self.secret, former.e164(), &self.key_cells(row)))
+            .map(|former| self.key_with(&former, row))
             .collect()
     }
 
@@ -294,10 +288,7 @@ impl<'a> Composer<'a> {
         let number = self.number(row).expect("the row was checked before");
 
         match choice.checked_sub(u32::from(!self.key_columns.is_empty())) {
-            None => {
-                let key = RowKey::new(&self.secret, number.e164(), &self.key_cells(row));
-                key.at_time(&self.secret, at)
-            }
+            None => self.key_with(&number, row).at_time(&self.secret, at),
             Some(choice) => RowKey::of_appointment(&self.secret, number.e164(), at, choice),
         }
     }
@@ -347,11 +338,8 @@ impl<'a> Composer<'a> {
 
     /// [`Self::sheet_row`] with its appointment.
     pub(crate) fn booking(&self, row: &Row<'_>) -> SheetRow {
-        let appointment = self
-            .appointment(row)
-            .map(|(_, appointment)| appointment.at.to_string());
         SheetRow {
-            appointment,
+            appointment: self.appointment_time(row).map(|at| at.to_string()),
             ..self.sheet_row(row)
         }
     }

@@ -41,6 +41,7 @@ pub(crate) struct Batch {
     pub(crate) members: Members,
     pub(crate) marks: Marks,
     pub(crate) is_new: bool,
+    /// The whole list is on hold, so every new and changed row is held.
     pub(crate) is_on_hold: bool,
     /// Rows that are new here may have been uploaded and sent in a history that is lost.
     pub(crate) may_lack_rows: bool,

@@ -202,7 +202,7 @@ impl<'a> Fallback<'a> {
                 let ended_ms = known
                     .changed_at_ms
                     .unwrap_or(plan.now_ms)
-                    .max(plan.restored_at_ms.unwrap_or(0));
+                    .max(plan.batch.restored_at_ms.unwrap_or(0));
                 let deadline_ms = known.timing.expires_at_ms;
                 last_ms = last_ms.max(deadline_ms.map(|deadline_ms| ended_ms.min(deadline_ms - 1)));
             }
@@ -218,6 +218,7 @@ impl<'a> Fallback<'a> {
     /// The appointment of a reminder that stored its marks when it was wiped.
     fn wiped_time(&self, key: RowKey) -> Option<Time> {
         self.plan
+            .batch
             .marks
             .get(&key)?
             .iter()

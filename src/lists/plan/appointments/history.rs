@@ -59,7 +59,7 @@ impl<'a> History<'a> {
         let fallback = Fallback::new(plan, rows);
         let mut history = Self::default();
 
-        for (key, marks) in plan.marks.range(number.siblings()) {
+        for (key, marks) in plan.batch.marks.range(number.siblings()) {
             for mark in marks.iter().flat_map(|mark| fallback.expand(*mark)) {
                 history.marks.insert(mark, *key);
             }
@@ -93,7 +93,8 @@ impl<'a> History<'a> {
 /// The marks that follow from a reminder's current state.
 fn shown_marks(plan: &Plan<'_>, known: &Known, origin: &Origin) -> Vec<Mark> {
     // A row that is still in the outbox gets its doubt when it is ingested.
-    let is_in_doubt = known.was_requested || plan.may_lack_rows && known.changed_at_ms.is_none();
+    let is_in_doubt =
+        known.was_requested || plan.batch.may_lack_rows && known.changed_at_ms.is_none();
     let is_due = known.timing.not_before_ms <= plan.now_ms;
     // Without an update, a waiting reminder goes whatever the file says.
     let will_go = plan.update.is_none() && known.may_still_go();

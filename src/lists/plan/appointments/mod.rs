@@ -195,7 +195,7 @@ impl Pairing {
         }
 
         let key = place.key().unwrap_or(row.key.number());
-        let stored = plan.marks.get(&key);
+        let stored = plan.batch.marks.get(&key);
         for mark in marks {
             if !stored.is_some_and(|stored| stored.contains(&mark)) {
                 self.new_marks.insert((key, mark));
