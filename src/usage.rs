@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use crate::base::clock;
 use crate::base::text::normalize;
 use crate::base::text::pattern::captures;
+use crate::base::text::spreadsheet::Cell;
 use crate::lists::{BatchName, ShowBatch};
 use crate::model::lifecycle::Status;
 use crate::model::reports::Delivery;
@@ -143,6 +144,20 @@ impl Counts {
         let mut columns = self.figures().map(|count| count.to_string()).to_vec();
         columns.push(self.rate_text());
         columns
+    }
+}
+
+impl UsageRow {
+    /// The row, in the order of every table's columns.
+    pub(crate) fn cells(&self) -> Vec<Cell> {
+        let group = &self.group;
+        let mut cells = vec![Cell::Value(group.day.clone())];
+        for name in [&group.kind, &group.destination, &group.message_type] {
+            cells.push(Cell::text(name));
+        }
+        cells.extend(self.counts.columns().into_iter().map(Cell::Value));
+        cells.push(Cell::Text(self.list.clone().unwrap_or_default()));
+        cells
     }
 }
 

@@ -2,8 +2,9 @@
 
 use super::print::{self, errln, outln};
 use super::reach::Context;
+use crate::base::text::spreadsheet::Cell;
 use crate::operations::Refusal;
-use crate::usage::{MonthlyReport, Usage, UsageRow};
+use crate::usage::{MonthlyReport, Usage};
 use crate::web::{Language, Spreadsheet};
 
 const COUNTS: [&str; 8] = [
@@ -61,25 +62,11 @@ fn print_tables(usage: &Usage) {
         return;
     }
 
-    let rows = usage.rows.iter().map(
-        |UsageRow {
-             group,
-             counts,
-             list,
-         }| {
-            [
-                &group.day,
-                &group.kind,
-                &group.destination,
-                &group.message_type,
-            ]
-            .into_iter()
-            .cloned()
-            .chain(counts.columns())
-            .chain([list.clone().unwrap_or_default()])
-            .collect()
-        },
-    );
+    let text = |(Cell::Value(text) | Cell::Text(text))| text;
+    let rows = usage
+        .rows
+        .iter()
+        .map(|row| row.cells().into_iter().map(text).collect());
     outln!();
     print::table(
         &[

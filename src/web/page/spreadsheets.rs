@@ -151,22 +151,7 @@ impl Spreadsheet {
     /// A whole file. It has no totals, so that its columns can be summed, and it ends with the
     /// caveats.
     pub(crate) fn usage(&self, usage: &Usage) -> String {
-        let rows = usage.rows.iter().map(
-            |UsageRow {
-                 group,
-                 counts,
-                 list,
-             }| {
-                let names = [&group.kind, &group.destination, &group.message_type]
-                    .map(|name| Cell::text(name));
-                [Cell::Value(group.day.clone())]
-                    .into_iter()
-                    .chain(names)
-                    .chain(counts.columns().into_iter().map(Cell::Value))
-                    .chain([Cell::Text(list.clone().unwrap_or_default())])
-                    .collect()
-            },
-        );
+        let rows = usage.rows.iter().map(UsageRow::cells);
         let caveats = self
             .caveats(usage)
             .into_iter()
