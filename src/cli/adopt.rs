@@ -4,7 +4,7 @@ use std::io::{self, IsTerminal};
 use std::path::Path;
 
 use super::input;
-use super::print::{errln, outln};
+use super::print::{self, errln, outln};
 use super::reach::Context;
 use crate::operations::{Kind, Refusal};
 use crate::recovery::adopt::{AccountForPeriod, Adopt, AdoptMoved, StepsBeforeAdopt};
@@ -52,11 +52,7 @@ pub(super) fn run(path: &Path, args: &AdoptArgs) -> Result<(), Refusal> {
         errln!("{name}: {why}");
     }
 
-    if adopted.left.is_empty() {
-        Ok(())
-    } else {
-        Err(Refusal::new(Kind::TryAgain, ""))
-    }
+    print::fail_if(!adopted.left.is_empty(), Kind::TryAgain)
 }
 
 /// Lists the steps that must come first, and asks whether to continue. A script needs `--yes` only

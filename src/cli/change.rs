@@ -3,7 +3,6 @@
 //! A change that could send a message twice, or that affects every message, is first requested as a
 //! dry run. Its result, the *plan*, decides whether the operator must confirm.
 
-use std::cell::Cell;
 use std::io::IsTerminal;
 
 use super::filter::{self, FilterArgs};
@@ -133,14 +132,14 @@ pub(super) fn hold(context: &Context, args: HoldArgs) -> Result<(), Refusal> {
         &context.settings,
     );
 
-    let has_held = Cell::new(false);
+    let mut has_held = false;
     let result = ids::apply(selected.names.clone(), |messages| {
         let changed = selected.ask(&Question::never(context), messages, dry_run)?;
-        has_held.set(has_held.get() || changed.changed + changed.lists > 0);
+        has_held |= changed.changed + changed.lists > 0;
         Ok(changed)
     });
 
-    if has_held.get() && !dry_run {
+    if has_held && !dry_run {
         let input = if selected.names == ["-"] {
             ", with the same input"
         } else {

@@ -18,6 +18,7 @@ use crate::operations::health::first_contact::{
 };
 use crate::operations::health::losses;
 use crate::operations::maintenance::ownership::ServiceUser;
+use crate::operations::text::words;
 use crate::operations::verdicts::{Grade, Verdicts};
 use crate::operations::{Kind, Ledger, Refusal, Show, TryAlerts};
 
@@ -98,15 +99,11 @@ pub(super) fn run(path: &Path, args: &Args) -> Result<(), Refusal> {
 
     let mut all = Verdicts::default();
     if args.destination.is_none() {
-        let destinations = if count == 1 {
-            "destination"
-        } else {
-            "destinations"
-        };
+        let destinations = words::count(count as u32, "destination", "destinations");
         all.add(
             Grade::Ok,
             "settings",
-            format!("{}: {count} {destinations}", path.display()),
+            format!("{}: {destinations}", path.display()),
         );
     }
 
@@ -301,11 +298,8 @@ fn print_verdicts(all: &Verdicts) {
 }
 
 fn fail_if_bad(all: &Verdicts) -> Result<(), Refusal> {
-    if all.verdicts.iter().any(|one| one.verdict == Grade::Bad) {
-        Err(Refusal::new(Kind::No, ""))
-    } else {
-        Ok(())
-    }
+    let has_bad = all.verdicts.iter().any(|one| one.verdict == Grade::Bad);
+    print::fail_if(has_bad, Kind::No)
 }
 
 fn ledger(context: &Context, json: bool) -> Result<(), Refusal> {
@@ -329,16 +323,9 @@ fn ledger(context: &Context, json: bool) -> Result<(), Refusal> {
                 .as_ref()
                 .map(|id| format!(" Example: {id}"))
                 .unwrap_or_default();
-            outln!(
-                "{}",
-                print::plain(&format!("{}: {}{example}", finding.count, finding.text))
-            );
+            outln!("{}: {}{example}", finding.count, finding.text);
         }
     }
 
-    if books.agree {
-        Ok(())
-    } else {
-        Err(Refusal::new(Kind::No, ""))
-    }
+    print::fail_if(!books.agree, Kind::No)
 }

@@ -10,6 +10,7 @@ use crate::base::user;
 use crate::config::{Settings, SettingsError};
 use crate::operations::text::words;
 use crate::operations::{Kind, Refusal};
+use crate::recovery::offsite::{compare, store};
 use crate::recovery::{backup, moving, restore, rotation};
 use crate::service::loss;
 use crate::service::offsite::ENVIRONMENT_FILE;
@@ -66,10 +67,10 @@ pub(super) fn backup(settings: &Path, args: &BackupArgs) -> Result<(), Refusal> 
     let zone = &settings.agent.timezone;
 
     if args.compare {
-        return offsite::compare(&settings);
+        return compare::run(&settings, &|line| outln!("{line}"));
     }
     let Some(folder) = &args.folder else {
-        return offsite::backup(&settings);
+        return store::run(&settings, &|line| outln!("{line}"));
     };
 
     if args.is_final {

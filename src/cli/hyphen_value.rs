@@ -36,10 +36,7 @@ pub(super) fn advise(
         option.name
     );
     error.remove(ContextKind::SuggestedArg);
-    error.insert(
-        ContextKind::Suggested,
-        ContextValue::StyledStrs(vec![tip.into()]),
-    );
+    super::set_tip(error, tip);
 }
 
 /// An option, and the word after it.

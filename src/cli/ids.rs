@@ -18,7 +18,7 @@ const BATCH_BYTES: usize = onceward_wire::BODY_BYTES_MAX / 2;
 /// reports the results.
 pub(super) fn apply(
     arguments: Vec<String>,
-    request: impl Fn(Vec<String>) -> Result<Changed, Refusal>,
+    mut request: impl FnMut(Vec<String>) -> Result<Changed, Refusal>,
 ) -> Result<(), Refusal> {
     if arguments != ["-"] {
         return report(request(arguments)?);

@@ -6,6 +6,8 @@ use std::io::{self, ErrorKind, IsTerminal, Read};
 use std::path::{Path, PathBuf};
 
 use super::print::{self, errln};
+use crate::base::text::limits::UPLOAD;
+use crate::operations::text::file::FileBytes;
 use crate::operations::{Kind, Refusal};
 
 pub(super) struct Input {
@@ -34,17 +36,22 @@ impl Input {
     }
 }
 
+/// Reads a whole file that is to be sent to the agent.
+pub(super) fn read_upload(path: &Path) -> Result<FileBytes, Refusal> {
+    let Input { reader, name, .. } = Input::open(path)?;
+    UPLOAD
+        .read(reader)
+        .map(FileBytes)
+        .map_err(|error| unreadable(&name, &error))
+}
+
 /// The refusal for a failed read. Invalid content is bad data, not an I/O failure.
 pub(super) fn unreadable(name: &Path, error: &io::Error) -> Refusal {
-    let refusal = Refusal::unreadable(name, error);
+    let mut refusal = Refusal::unreadable(name, error);
     if error.kind() == ErrorKind::InvalidData {
-        Refusal {
-            kind: Kind::BadData,
-            ..refusal
-        }
-    } else {
-        refusal
+        refusal.kind = Kind::BadData;
     }
+    refusal
 }
 
 /// Reads the answer to a `[y/N]` prompt.

@@ -358,10 +358,7 @@ fn suggest(error: &mut clap::Error) {
         let tip = "`send` reads a spreadsheet. For one message, use `onceward enqueue --to`";
         error.remove(ContextKind::SuggestedArg);
         error.remove(ContextKind::Usage);
-        error.insert(
-            ContextKind::Suggested,
-            ContextValue::StyledStrs(vec![tip.into()]),
-        );
+        set_tip(error, tip);
     }
 
     let Some(ContextValue::String(given)) = error.get(ContextKind::InvalidSubcommand) else {
@@ -370,10 +367,7 @@ fn suggest(error: &mut clap::Error) {
     if matches!(given.as_str(), "log" | "logs") {
         let tip = "for the agent's log, run `journalctl -u onceward`. For what happened to messages, use `onceward events`";
         error.remove(ContextKind::SuggestedSubcommand);
-        error.insert(
-            ContextKind::Suggested,
-            ContextValue::StyledStrs(vec![tip.into()]),
-        );
+        set_tip(error, tip);
         return;
     }
 
@@ -390,6 +384,11 @@ fn suggest(error: &mut clap::Error) {
         ContextKind::SuggestedSubcommand,
         ContextValue::Strings(vec![meant.to_owned()]),
     );
+}
+
+fn set_tip(error: &mut clap::Error, tip: impl Into<clap::builder::StyledStr>) {
+    let tips = ContextValue::StyledStrs(vec![tip.into()]);
+    error.insert(ContextKind::Suggested, tips);
 }
 
 /// The clap definition, with the commands grouped in the help.

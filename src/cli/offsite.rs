@@ -1,4 +1,4 @@
-//! `backup --offsite` and `restore --offsite`.
+//! `restore --offsite`.
 
 use std::io::IsTerminal;
 use std::path::Path;
@@ -8,16 +8,7 @@ use super::print::{errln, outln};
 use crate::config::Settings;
 use crate::operations::{Kind, Refusal};
 use crate::recovery::offsite::fetch::Repository;
-use crate::recovery::offsite::{compare, store};
 use crate::service::loss;
-
-pub(super) fn backup(settings: &Settings) -> Result<(), Refusal> {
-    store::run(settings, &|line| outln!("{line}"))
-}
-
-pub(super) fn compare(settings: &Settings) -> Result<(), Refusal> {
-    compare::run(settings, &|line| outln!("{line}"))
-}
 
 /// Restores a branch or a snapshot, and returns the settings that are in place afterwards.
 pub(super) fn restore(

@@ -47,9 +47,7 @@ pub(super) fn run(settings: &Path, what: Suppress) -> Result<(), Refusal> {
             yes,
             ..
         } => forget(&context()?, job, yes),
-        Suppress::Remove { request, .. } => report(&context()?.ask(&request)?, |at| {
-            request.recipients[at].clone()
-        }),
+        Suppress::Remove { request, .. } => report(&context()?.ask(&request)?, &request.recipients),
         Suppress::List { wanted, json } => list(&context()?, &wanted, json),
         Suppress::Import(args) => super::import::run(settings, args),
     }
@@ -66,14 +64,10 @@ fn add(context: &Context, mut request: AddOptOuts) -> Result<(), Refusal> {
     }
 
     if !request.recipients.is_empty() {
-        report(&context.ask(&request)?, |at| request.recipients[at].clone())?;
+        report(&context.ask(&request)?, &request.recipients)?;
     }
 
-    if split.is_empty() {
-        Ok(())
-    } else {
-        Err(Refusal::new(Kind::BadData, ""))
-    }
+    print::fail_if(!split.is_empty(), Kind::BadData)
 }
 
 fn forget(context: &Context, job: String, yes: bool) -> Result<(), Refusal> {
@@ -128,16 +122,12 @@ fn list(context: &Context, wanted: &ListOptOuts, json: bool) -> Result<(), Refus
     Ok(())
 }
 
-/// Prints the result. `name` maps an index in the request to its recipient.
-fn report(changed: &OptOutsChanged, name: impl Fn(usize) -> String) -> Result<(), Refusal> {
+/// Prints the result. `recipients` are those of the request.
+fn report(changed: &OptOutsChanged, recipients: &[String]) -> Result<(), Refusal> {
     outln!("{}", changed.text);
     for (at, why) in &changed.bad {
-        errln!("{}: {why}", print::plain(&name(*at)));
+        errln!("{}: {why}", recipients[*at]);
     }
 
-    if changed.bad.is_empty() {
-        Ok(())
-    } else {
-        Err(Refusal::new(Kind::BadData, ""))
-    }
+    print::fail_if(!changed.bad.is_empty(), Kind::BadData)
 }

@@ -64,6 +64,14 @@ pub(super) fn end_if_failed() -> Result<(), Refusal> {
     check().map_err(|refusal| Refusal::new(refusal.kind, ""))
 }
 
+/// Sets the exit code of a command that has already printed what went wrong.
+pub(super) fn fail_if(has_failed: bool, kind: Kind) -> Result<(), Refusal> {
+    if has_failed {
+        return Err(Refusal::new(kind, ""));
+    }
+    Ok(())
+}
+
 pub(super) fn line(text: &str) {
     put!("{}", plain(text));
 }
@@ -115,11 +123,7 @@ pub(super) fn emphasised(start: &str, text: &str) {
 }
 
 pub(super) fn command(purpose: &str, command: &str) {
-    put!(
-        "  {} {}",
-        plain(purpose),
-        console::style(plain(command)).bold()
-    );
+    emphasised(&format!("  {purpose} "), command);
 }
 
 /// Prints help or a usage error. An error can quote an argument, so it has colours only if all

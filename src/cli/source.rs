@@ -7,7 +7,7 @@ use clap::ValueEnum;
 
 use super::print::{self, errln, outln};
 use super::reach::Context;
-use super::status::source_row;
+use super::status::print_sources;
 use super::{input, lockout};
 use crate::base::clock;
 use crate::config::SourceSettings;
@@ -213,10 +213,7 @@ fn list(context: &Context, json: bool) -> Result<(), Refusal> {
         return print::json(&sources);
     }
 
-    print::table(
-        &["OUTBOX", "STATE", "QUEUED", "LOCATION", "REASON"],
-        sources.iter().map(source_row),
-    );
+    print_sources(&sources);
 
     for source in sources.iter().filter(|source| !source.agents.is_empty()) {
         outln!("\nAgents that share {}:", source.name);

@@ -71,10 +71,7 @@ pub(super) fn run(context: &Context, args: &StatusArgs) -> Result<(), Refusal> {
     let is_notable = |source: &SourceStatus| !source.is_ok() || source.waiting != Some(0);
     if overview.sources.len() > 1 || overview.sources.iter().any(is_notable) {
         outln!();
-        print::table(
-            &["OUTBOX", "STATE", "QUEUED", "LOCATION", "REASON"],
-            overview.sources.iter().map(source_row),
-        );
+        print_sources(&overview.sources);
     }
 
     if !overview.jobs.is_empty() {
@@ -200,7 +197,12 @@ fn balance_row(destination: &DestinationStatus) -> Option<Vec<String>> {
     ])
 }
 
-pub(super) fn source_row(source: &SourceStatus) -> Vec<String> {
+pub(super) fn print_sources(sources: &[SourceStatus]) {
+    const HEADS: [&str; 5] = ["OUTBOX", "STATE", "QUEUED", "LOCATION", "REASON"];
+    print::table(&HEADS, sources.iter().map(source_row));
+}
+
+fn source_row(source: &SourceStatus) -> Vec<String> {
     let waiting = match source.waiting {
         Some(count) => count.to_string(),
         None => "?".to_owned(),

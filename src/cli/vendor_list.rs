@@ -4,12 +4,10 @@ use std::path::{Path, PathBuf};
 
 use jiff::tz::TimeZone;
 
-use super::input::{Input, unreadable};
+use super::input;
 use super::print::{self, errln, outln};
 use super::reach::Context;
-use crate::base::text::limits::UPLOAD;
 use crate::operations::messages::actions::vendor_list::{Finding, ListMatch, Settlements};
-use crate::operations::text::file::FileBytes;
 use crate::operations::{Kind, Refusal, SettleFromList};
 
 // Clap waives `requires` if the required argument conflicts with a given one, so the whole group
@@ -44,13 +42,8 @@ pub(super) fn run(
     note: Option<String>,
     dry_run: bool,
 ) -> Result<(), Refusal> {
-    let Input { reader, name, .. } = Input::open(file)?;
-    let bytes = UPLOAD
-        .read(reader)
-        .map_err(|error| unreadable(&name, &error))?;
-
     let request = SettleFromList {
-        file: FileBytes(bytes),
+        file: input::read_upload(file)?,
         dry_run,
         result_column: args.result_column,
         sent_values: args.sent_values,

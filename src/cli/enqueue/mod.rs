@@ -15,7 +15,7 @@ use self::wait::wait_for;
 use super::input::Input;
 use super::job::{self, Job, JobArgs, Prints};
 use super::payload::PayloadArgs;
-use super::print::{errln, outln};
+use super::print::{self, errln, outln};
 use super::reach::Context;
 use super::unused::Unused;
 use crate::base::clock;
@@ -198,17 +198,11 @@ fn enqueue(
             "Warning: the settings have changed, and the agent still uses the old ones. Run `onceward reload`, and repeat this."
         );
     }
-    if tally.bad > 0 {
-        return Err(Refusal::new(Kind::BadData, ""));
-    }
+    print::fail_if(tally.bad > 0, Kind::BadData)?;
     if wait {
         wait_for(context, &tally.ids)?;
     }
-    if tally.other > 0 {
-        Err(Refusal::new(Kind::No, ""))
-    } else {
-        Ok(())
-    }
+    print::fail_if(tally.other > 0, Kind::No)
 }
 
 /// What a dry run has not shown, because the settings file has errors.

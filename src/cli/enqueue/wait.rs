@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use crate::base::clock;
-use crate::cli::print::errln;
+use crate::cli::print::{self, errln};
 use crate::cli::reach::Context;
 use crate::model::lifecycle::Status;
 use crate::operations::{Kind, Refusal, Show};
@@ -46,9 +46,5 @@ pub(super) fn wait_for(context: &Context, ids: &[String]) -> Result<(), Refusal>
         }
     }
 
-    if all_sent {
-        Ok(())
-    } else {
-        Err(Refusal::new(Kind::No, ""))
-    }
+    print::fail_if(!all_sent, Kind::No)
 }

@@ -8,8 +8,7 @@ use jiff::tz::TimeZone;
 
 use super::preview::{print_changes, print_preview, print_rows, print_warnings};
 use super::questions;
-use crate::base::text::limits;
-use crate::cli::input::{self, Input, unreadable};
+use crate::cli::input;
 use crate::cli::job::{self, Job, JobArgs, Prints};
 use crate::cli::print::{self, errln, outln};
 use crate::cli::reach::Context;
@@ -76,7 +75,7 @@ pub(in crate::cli) fn send(path: &Path, args: &SendArgs) -> Result<(), Refusal> 
         return job.send(run, &args.options);
     }
 
-    let file = read(job::only_file(&args.input)?.expect("the argument is required"));
+    let file = input::read_upload(job::only_file(&args.input)?.expect("the argument is required"));
     let context = match Context::load(path) {
         Ok(context) => context,
         Err(refusal) => return file.and(Err(refusal)),
@@ -88,14 +87,6 @@ pub(in crate::cli) fn send(path: &Path, args: &SendArgs) -> Result<(), Refusal> 
         .inspect_err(|refusal| {
             unused.add_if_first(refusal.as_unused(ORIGIN, Some(&args.options.key())))
         })
-}
-
-fn read(path: &Path) -> Result<FileBytes, Refusal> {
-    let Input { reader, name, .. } = Input::open(path)?;
-    limits::UPLOAD
-        .read(reader)
-        .map(FileBytes)
-        .map_err(|error| unreadable(&name, &error))
 }
 
 fn upload(
@@ -264,11 +255,8 @@ fn review(
     }
 
     // A script that forgot --yes must not appear to have sent the list.
-    if report.has_work_on_rows() && !args.dry_run {
-        Err(Refusal::new(Kind::No, ""))
-    } else {
-        Ok(None)
-    }
+    print::fail_if(report.has_work_on_rows() && !args.dry_run, Kind::No)?;
+    Ok(None)
 }
 
 /// What an upload would save although it changes no message.
