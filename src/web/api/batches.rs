@@ -15,11 +15,11 @@ use crate::web::ask::json;
 
 #[derive(Default, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
-struct Body {
+pub(super) struct Body {
     /// Only count the messages.
-    dry_run: bool,
+    pub dry_run: bool,
     /// Recorded in the audit log.
-    note: Option<String>,
+    pub note: Option<String>,
 }
 
 pub(super) fn routes() -> Vec<Route> {

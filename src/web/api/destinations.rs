@@ -32,13 +32,13 @@ pub(super) fn routes() -> Vec<Route> {
         route::<AllServersState>(
             "POST /v1/destinations/{destination}/pause-all-servers",
             "pauseAllServers",
-            pause_all,
+            |call| switch_all(call, true),
         )
         .summary("Pause sending on all servers"),
         route::<AllServersState>(
             "POST /v1/destinations/{destination}/resume-all-servers",
             "resumeAllServers",
-            resume_all,
+            |call| switch_all(call, false),
         )
         .summary("Resume sending on all servers"),
     ]
@@ -79,19 +79,10 @@ fn probe(call: &Call<'_>) -> Result<Answer, Refusal> {
     })
 }
 
-fn pause_all(call: &Call<'_>) -> Result<Answer, Refusal> {
+fn switch_all(call: &Call<'_>, pause: bool) -> Result<Answer, Refusal> {
     let Fields { note, .. } = call.fields()?;
     call.reply(&SwitchAllServers {
-        pause: true,
-        destination: Some(call.subject()),
-        note,
-    })
-}
-
-fn resume_all(call: &Call<'_>) -> Result<Answer, Refusal> {
-    let Fields { note, .. } = call.fields()?;
-    call.reply(&SwitchAllServers {
-        pause: false,
+        pause,
         destination: Some(call.subject()),
         note,
     })

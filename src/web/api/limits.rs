@@ -1,22 +1,12 @@
 //! Releasing and cancelling the messages that a sending limit holds.
 
 use onceward_wire::Answer;
-use schemars::JsonSchema;
-use serde::Deserialize;
 
+use super::batches::Body;
 use super::route::Handler;
 use super::{Call, Route};
 use crate::operations::messages::actions::outcome::Changed;
 use crate::operations::{Action, Change, Held, Limit, Refusal};
-
-#[derive(Default, Deserialize, JsonSchema)]
-#[serde(default, deny_unknown_fields)]
-struct Body {
-    /// Only count the messages.
-    dry_run: bool,
-    /// Recorded in the audit log.
-    note: Option<String>,
-}
 
 pub(super) fn routes() -> Vec<Route> {
     vec![

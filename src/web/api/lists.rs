@@ -121,20 +121,15 @@ pub(super) fn parse(call: &Call<'_>, others: &[&str]) -> Result<Queue, Refusal> 
         }
     }
 
-    let delivered = call.flag("delivered")?;
-    let no_lists = call.flag("no_lists")?;
+    filter.delivered = call.flag("delivered")?;
+    filter.no_lists = call.flag("no_lists")?;
     let days = days::between(
         call.text("from").as_deref(),
         call.text("until").as_deref(),
         zone,
     )?;
-    let filter = Filter {
-        delivered,
-        no_lists,
-        from_ms: days.from_ms,
-        until_ms: days.until_ms,
-        ..filter
-    };
+    filter.from_ms = days.from_ms;
+    filter.until_ms = days.until_ms;
     Ok(Queue {
         filter,
         after,
