@@ -15,7 +15,6 @@ use crate::operations::messages::actions::cancel::upload_again;
 use crate::operations::messages::actions::denial::Denial;
 use crate::operations::messages::actions::outcome::Changed;
 use crate::operations::messages::actions::resend::Resent;
-use crate::operations::messages::queries::named::Found;
 use crate::operations::messages::queries::queue::Summary;
 use crate::operations::messages::queries::show::Story;
 use crate::operations::{
@@ -172,15 +171,10 @@ impl Visit<'_> {
         if self.head.path() != "/cancel" || one.batch().is_none() {
             return Ok(Vec::new());
         }
-        let Found::Taken(record) =
-            self.operator
-                .find(&*self.operator.read()?, &one.message_id, None)?
-        else {
+        let record = self.record_of(&one.message_id)?;
+        let Some(record) = record.filter(|record| !record.wiped) else {
             return Ok(Vec::new());
         };
-        if record.wiped {
-            return Ok(Vec::new());
-        }
 
         let filter = Filter {
             to: Some(record.message.recipient),

@@ -6,7 +6,7 @@ use minijinja::{Value, context};
 use onceward_wire::Answer;
 
 use super::resend::copy_id;
-use super::{Handler, Visit, redirect};
+use super::{Handler, Visit, as_refused, redirect};
 use crate::model::lifecycle::Status;
 use crate::operations::messages::queries::named::Found;
 use crate::operations::{Kind, Refusal, Show};
@@ -129,7 +129,7 @@ impl Visit<'_> {
         self.fields.push((OUTDATED.into(), undone.into()));
         self.seen = self.operator.seen()?;
 
-        let mut question = ask(&self)?;
+        let question = ask(&self)?;
         if let Some(id) = self.field("id") {
             let story = self.show(&Show::of(id))?;
             let path = self.head.path();
@@ -145,8 +145,7 @@ impl Visit<'_> {
             }
         }
 
-        question.status = Kind::Conflict.codes().1;
-        Ok(question)
+        Ok(as_refused(Kind::Conflict, question))
     }
 
     /// The value of a form's field `seen`. The later steps of a bulk action keep their question's.

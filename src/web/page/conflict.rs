@@ -48,7 +48,7 @@ impl Visit<'_> {
         }
 
         let original = self.original(message, privacy)?;
-        let record = self.record_of(message)?;
+        let record = self.record_of(&message.message_id)?;
         let others = match &record {
             Some(record) => OtherVersions::of(&*self.operator.read()?, record)?.all,
             None => Vec::new(),
@@ -122,7 +122,7 @@ impl Visit<'_> {
 
     /// The latest version, if that is another one and on hold. A replacement would cancel it.
     fn newer_correction_url(&self, message: &Summary) -> Result<Option<String>, Refusal> {
-        let Some(record) = self.record_of(message)? else {
+        let Some(record) = self.record_of(&message.message_id)? else {
             return Ok(None);
         };
 
@@ -134,7 +134,7 @@ impl Visit<'_> {
     /// Replaces the reason of a hold with what the application has said last, if that is another time or this
     /// very version.
     pub(super) fn explain_return(&self, message: &Summary) -> Result<Option<String>, Refusal> {
-        let Some(record) = self.record_of(message)? else {
+        let Some(record) = self.record_of(&message.message_id)? else {
             return Ok(None);
         };
         let reader = self.operator.read()?;
@@ -156,9 +156,8 @@ impl Visit<'_> {
     }
 
     /// `None` unless the message is in this agent's inbox.
-    fn record_of(&self, message: &Summary) -> Result<Option<Record>, Refusal> {
-        let reader = self.operator.read()?;
-        match self.operator.find(&reader, &message.message_id, None)? {
+    pub(super) fn record_of(&self, id: &str) -> Result<Option<Record>, Refusal> {
+        match self.operator.find(&*self.operator.read()?, id, None)? {
             Found::Taken(record) => Ok(Some(record)),
             _ => Ok(None),
         }
@@ -266,7 +265,8 @@ impl Visit<'_> {
 
     /// The versions that a cancellation of this correction lets go.
     fn freed(&self, message: &Summary) -> Result<Vec<Freed>, Refusal> {
-        let Some(record) = self.record_of(message)?.filter(Record::is_held_conflict) else {
+        let record = self.record_of(&message.message_id)?;
+        let Some(record) = record.filter(Record::is_held_conflict) else {
             return Ok(Vec::new());
         };
         let decided = Decided {

@@ -107,7 +107,7 @@ impl Visit<'_> {
     }
 
     /// Each value of `show` in the form, and its name.
-    fn state_names(&self) -> Vec<(&'static str, &'static str)> {
+    pub(super) fn state_names(&self) -> Vec<(&'static str, &'static str)> {
         let mut states = self.tab_names().to_vec();
         states.push(("due", self.words.say("Due now", "지금 보낼 메시지")));
         for (show, status, delivery) in STATES {

@@ -20,25 +20,20 @@ impl Visit<'_> {
     /// The heading for a tab or a state name.
     pub(super) fn state_heading(&self, show: &str) -> &'static str {
         let words = self.words;
-        match show {
-            "delivered" => words.state(Status::Sent, Some(Delivery::Delivered)).1,
-            "due" => words.say("Due now", "지금 보낼 메시지"),
-            "undelivered" => words.say(
+        if show == "undelivered" {
+            return words.say(
                 "These messages were not delivered.",
                 "도착하지 않은 메시지입니다.",
-            ),
-            _ => {
-                let status = Status::parse(&show.to_ascii_uppercase());
-                let state = status.map(|status| words.state(status, None).1);
-                let tab = self
-                    .tab_names()
-                    .into_iter()
-                    .find(|(tab, _)| !tab.is_empty() && *tab == show)
-                    .map(|(_, name)| name);
-                state
-                    .or(tab)
-                    .unwrap_or_else(|| words.say("Messages", "메시지"))
-            }
+            );
+        }
+        if let Some(status) = Status::parse(&show.to_ascii_uppercase()) {
+            return words.state(status, None).1;
+        }
+
+        let mut names = self.state_names().into_iter();
+        match names.find(|(known, _)| *known == show) {
+            Some((_, name)) if !show.is_empty() => name,
+            _ => words.say("Messages", "메시지"),
         }
     }
 

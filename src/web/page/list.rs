@@ -149,11 +149,7 @@ impl Visit<'_> {
     }
 
     fn listed_destination(&self) -> Option<&DestinationStatus> {
-        let name = self.field("to")?;
-        self.overview
-            .destinations
-            .iter()
-            .find(|one| one.name == name)
+        self.destination(self.field("to")?)
     }
 
     fn unread_outboxes(&self, page: &Page) -> Option<String> {

@@ -8,7 +8,7 @@ use minijinja::{Value, context};
 use onceward_wire::{Answer, Head};
 
 use super::words::{Words, say};
-use super::{Visit, cookie, html, is_same_origin, notice, redirect, render, upload};
+use super::{Visit, cookie, is_same_origin, notice, redirect, render, upload};
 use crate::operations::access::page::{LOCAL_LINK, PUBLIC_LINK, lifetime_ms, new_nonce};
 use crate::operations::{Kind, ListLogins, Operator, Refusal, RevokeLogins};
 use crate::store::inbox::StoredLogin;
@@ -70,7 +70,7 @@ pub(super) fn open_link(
         let nonce = form.iter().find(|(name, _)| name == "nonce");
         if let Some(cookie) = operator.sign_in(code, nonce.map(|(_, value)| value.as_ref()))? {
             // Not a redirect, because scripts expect the status 200.
-            let page = html(200, render("welcome.html", words, context! {}));
+            let page = render(200, "welcome.html", words, context! {});
             let session = set_session(operator, head, &cookie, lifetime_ms(code));
             return Ok(page.header("Set-Cookie", &session));
         }
@@ -81,7 +81,7 @@ pub(super) fn open_link(
             nonce => new_nonce(),
             period => period(words, lifetime_ms(code)),
         };
-        return Ok(html(200, render("login.html", words, values)));
+        return Ok(render(200, "login.html", words, values));
     }
 
     if let Some(cookie) = session_cookie(operator, head)
@@ -176,7 +176,7 @@ fn ask_for_link(words: &Words) -> &'static str {
 /// withholds a cookie that is not [`reissued`] yet, and sends it on that click.
 fn unauthorized(words: &Words, title: &str, text: &str) -> Answer {
     let values = context! { title, text, offers_home => true };
-    html(401, render("said.html", words, values))
+    render(401, "said.html", words, values)
 }
 
 fn describe(login: &StoredLogin, words: &Words) -> Value {

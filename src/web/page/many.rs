@@ -109,7 +109,7 @@ impl Visit<'_> {
 
     /// Applies one step, and shows the progress.
     pub(super) fn change_all(&self, action: Action) -> Result<Answer, Refusal> {
-        let number = |name: &str| self.field(name).and_then(|value| value.parse::<i64>().ok());
+        let number = |name: &str| self.number::<i64>(name);
         let Some(as_of) = number("as_of") else {
             return Err(self.unconfirmed());
         };

@@ -75,7 +75,7 @@ use self::visit::Visit;
 use self::words::{Words, say};
 use super::{api, proxy};
 use crate::base::clock;
-use crate::operations::{Action, Operator, Refusal};
+use crate::operations::{Action, Kind, Operator, Refusal};
 
 /// No foreign resources, inline scripts or framing.
 const CONTENT_SECURITY_POLICY: &str = "default-src 'none'; style-src 'self'; script-src 'self'; img-src 'self'; connect-src 'self'; \
@@ -351,8 +351,7 @@ fn cookie<'a>(head: &'a Head, name: &str) -> Option<&'a str> {
 
 /// A page with a single notice, which needs neither a login nor the agent's status.
 fn notice(words: &Words, status: u16, title: &str, text: &str, back: Option<&str>) -> Answer {
-    let page = render("said.html", words, context! { title, text, back });
-    html(status, page)
+    render(status, "said.html", words, context! { title, text, back })
 }
 
 /// The path of the referring page, if it has our origin.
@@ -368,8 +367,10 @@ fn is_same_origin(operator: &Operator, head: &Head) -> bool {
         .is_none_or(|origin| origin == proxy::origin(operator, head))
 }
 
-fn html(status: u16, text: String) -> Answer {
-    Answer::new(status, "text/html; charset=utf-8", text)
+/// A form that is shown again because it was refused.
+fn as_refused(kind: Kind, mut form: Answer) -> Answer {
+    form.status = kind.codes().1;
+    form
 }
 
 /// Redirects, so that a reload does not repeat the action.
@@ -382,17 +383,18 @@ fn url_encode(value: &str) -> String {
 }
 
 /// Renders a template. If that fails, it logs the error, and the page is empty.
-fn render(template: &str, words: &Words, values: Value) -> String {
+fn render(status: u16, template: &str, words: &Words, values: Value) -> Answer {
     let values = context! { words => Value::from_object(words.clone()), ..values };
     let page = templates::all()
         .get_template(template)
         .and_then(|page| page.render(values));
 
-    page.unwrap_or_else(|error| {
+    let text = page.unwrap_or_else(|error| {
         log::error!(
             "cannot render the template {template}: error in line {}",
             error.line().unwrap_or(0)
         );
         String::new()
-    })
+    });
+    Answer::new(status, "text/html; charset=utf-8", text)
 }

@@ -23,11 +23,8 @@ const EXAMINED_MAX: u32 = 200;
 
 impl Visit<'_> {
     pub(super) fn way_to_send(&self, id: &str) -> Result<Option<Action>, Refusal> {
-        let found = self.operator.find(&*self.operator.read()?, id, None)?;
-        match found {
-            Found::Taken(record) => Ok(way_to_send(&record, self.operator)),
-            _ => Ok(None),
-        }
+        let record = self.record_of(id)?;
+        Ok(record.and_then(|record| way_to_send(&record, self.operator)))
     }
 
     /// Whether a matching message has an operator's hold, and can still be sent.

@@ -8,7 +8,7 @@ use minijinja::context;
 use onceward_wire::{Answer, Head};
 
 use super::words::Words;
-use super::{came_from, html, is_same_origin, proxy, render, url_encode};
+use super::{came_from, is_same_origin, proxy, render, url_encode};
 use crate::operations::Operator;
 
 /// Screens whose GET writes nothing and calls no vendor, whatever its query is.
@@ -48,8 +48,5 @@ pub(super) fn ask_to_continue(head: &Head, words: &Words) -> Answer {
         "Continue if you meant to open this page.",
         "이 화면을 열려면 ‘계속’을 눌러 주세요.",
     );
-    html(
-        200,
-        render("said.html", words, context! { title, text, onward }),
-    )
+    render(200, "said.html", words, context! { title, text, onward })
 }

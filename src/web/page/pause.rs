@@ -69,22 +69,18 @@ impl Visit<'_> {
 
     /// Whether this destination has its own pause, or else whether all sending is paused.
     fn is_stopped(&self, name: Option<&str>) -> bool {
-        let all = &self.overview;
         match name {
-            Some(name) => all
-                .destinations
-                .iter()
-                .any(|one| one.name == name && one.is_stopped_alone()),
-            None => all.paused_at_ms.is_some(),
+            Some(name) => self
+                .destination(name)
+                .is_some_and(|one| one.is_stopped_alone()),
+            None => self.overview.paused_at_ms.is_some(),
         }
     }
 
     /// The load of one destination, or else the total.
     fn load(&self, name: Option<&str>) -> &Load {
-        let all = &self.overview;
-        let destination =
-            name.and_then(|name| all.destinations.iter().find(|one| one.name == name));
-        destination.map_or(&all.total, |one| &one.load)
+        let destination = name.and_then(|name| self.destination(name));
+        destination.map_or(&self.overview.total, |one| &one.load)
     }
 
     pub(super) fn stop(&self) -> Result<Answer, Refusal> {

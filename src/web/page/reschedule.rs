@@ -4,7 +4,7 @@ use minijinja::context;
 use onceward_wire::Answer;
 
 use super::words::full_stop;
-use super::{Visit, redirect};
+use super::{Visit, as_refused, redirect};
 use crate::operations::text::moment::future;
 use crate::operations::{Kind, Refusal, Reschedule, Show};
 use crate::store::inbox::actions::requests::VALID_TIMES;
@@ -72,8 +72,6 @@ impl Visit<'_> {
     }
 
     fn ask_again(&self, kind: Kind, problem: &str) -> Result<Answer, Refusal> {
-        let mut answer = self.reschedule_form(Some(problem))?;
-        answer.status = kind.codes().1;
-        Ok(answer)
+        Ok(as_refused(kind, self.reschedule_form(Some(problem))?))
     }
 }

@@ -126,10 +126,6 @@ fn add_functions(all: &mut Environment<'static>) {
         let words = words_of(state);
         words.time(words.now_ms, form)
     });
-    all.add_function("age", |state: &State<'_, '_>, since_ms: i64| {
-        let words = words_of(state);
-        words.span(words.now_ms - since_ms)
-    });
 
     all.add_function("icon", |name: &str| {
         Value::from_safe_string(icons::svg(name))

@@ -41,6 +41,12 @@ impl Words {
         say!(self, "{english} {date}", "{date}({korean})")
     }
 
+    /// `Thu 17 Dec 11:00`.
+    pub(super) fn weekday_and_time(&self, ms: i64) -> String {
+        let day = self.weekday_and_date(clock::local(ms, &self.zone).date());
+        format!("{day} {}", self.time(ms, "%H:%M"))
+    }
+
     /// `Thu 17 Dec 11:00`. An appointment without a time is stored as its midnight.
     pub(super) fn booked(&self, at: DateTime) -> String {
         let day = self.weekday_and_date(at.date());

@@ -7,11 +7,12 @@ use minijinja::value::{Serde, Value};
 use onceward_wire::{Answer, Head};
 
 use super::words::Words;
-use super::{PAGES, html, is_same_origin, render, search, upload, url_encode};
+use super::{PAGES, is_same_origin, render, search, upload, url_encode};
 use crate::base::text::remark::Remark;
 use crate::model::condition::Scope;
 use crate::model::reason::Reason;
 use crate::operations::access::page::digest_of;
+use crate::operations::destinations::status::DestinationStatus;
 use crate::operations::health::status::Overview;
 use crate::operations::text::words::sentence;
 use crate::operations::{GetStatus, Kind, Operator, Refusal, Request};
@@ -200,7 +201,12 @@ impl<'a> Visit<'a> {
             here => format!("{path}?{query}lang="),
             ..values
         };
-        html(200, render(template, self.words, page))
+        render(200, template, self.words, page)
+    }
+
+    pub(super) fn destination(&self, name: &str) -> Option<&DestinationStatus> {
+        let mut destinations = self.overview.destinations.iter();
+        destinations.find(|one| one.name == name)
     }
 
     /// The selected tab or state.

@@ -143,11 +143,7 @@ impl Visit<'_> {
     fn affected_lists(&self, destination: &str) -> Result<Vec<Link>, Refusal> {
         let to = url_encode(destination);
         let lost = self.lost_at(destination)?;
-        let status = self
-            .overview
-            .destinations
-            .iter()
-            .find(|one| one.name == destination);
+        let status = self.destination(destination);
         let waiting = status.map_or(0, |one| one.load.waiting);
 
         let mut lists = Vec::new();

@@ -8,7 +8,7 @@ use onceward_wire::Answer;
 use crate::lists::{ListError, SingleMessage};
 use crate::model::fingerprint;
 use crate::operations::Refusal;
-use crate::web::page::{Visit, redirect, url_encode};
+use crate::web::page::{Visit, as_refused, redirect, url_encode};
 
 /// The prefix of a variable's name in the name of its field.
 const VALUE: &str = "value:";
@@ -57,10 +57,7 @@ impl Visit<'_> {
 
         Ok(answer.unwrap_or_else(|error| {
             let (kind, error) = self.list_error(error);
-            Answer {
-                status: kind.codes().1,
-                ..self.message_form(&message, context! { error })
-            }
+            as_refused(kind, self.message_form(&message, context! { error }))
         }))
     }
 

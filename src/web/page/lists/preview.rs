@@ -7,7 +7,6 @@ use minijinja::value::{Serde, Value};
 use onceward_wire::Answer;
 
 use super::class::ADVERTISING;
-use crate::base::clock;
 use crate::lists::{Line, ListOptions, ListReport, RowRemark, Waiting};
 use crate::model::remark_code;
 use crate::operations::Refusal;
@@ -119,17 +118,11 @@ impl Visit<'_> {
             form => Serde(form),
             picked => form.has_picked_values,
             cancels_related => self.cancels_related(),
-            first_time => outlook.sends_ms.map(|(first_ms, _)| self.weekday_and_time(first_ms)),
+            first_time => outlook.sends_ms.map(|(first_ms, _)| self.words.weekday_and_time(first_ms)),
             file_name => file.name.as_str(),
             fields => Serde(file.fields()),
         };
         Ok(self.render("lists/preview.html", values))
-    }
-
-    fn weekday_and_time(&self, time_ms: i64) -> String {
-        let local = clock::local(time_ms, &self.operator.settings.agent.timezone);
-        let day = self.words.weekday_and_date(local.date());
-        format!("{day} {}", local.strftime("%H:%M"))
     }
 
     /// Whether the row's customer may expect a message.

@@ -13,7 +13,7 @@ use crate::operations::{Kind, Refusal};
 use crate::policy::route;
 use crate::web::page::upload::Upload;
 use crate::web::page::words::say;
-use crate::web::page::{Visit, redirect, url_encode};
+use crate::web::page::{Visit, as_refused, redirect, url_encode};
 
 impl Visit<'_> {
     pub(in crate::web::page) fn send_list(&self) -> Result<Answer, Refusal> {
@@ -21,10 +21,7 @@ impl Visit<'_> {
 
         self.next_screen().or_else(|error| {
             let (kind, error) = self.list_error(error);
-            Ok(Answer {
-                status: kind.codes().1,
-                ..self.file_form(Some(error))?
-            })
+            Ok(as_refused(kind, self.file_form(Some(error))?))
         })
     }
 
@@ -241,9 +238,7 @@ impl Visit<'_> {
         kind: Kind,
         findings: Value,
     ) -> Result<Answer, ListError> {
-        Ok(Answer {
-            status: kind.codes().1,
-            ..self.columns_form(form, file, None, findings)?
-        })
+        let answer = self.columns_form(form, file, None, findings)?;
+        Ok(as_refused(kind, answer))
     }
 }

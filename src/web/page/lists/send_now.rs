@@ -29,14 +29,13 @@ impl Visit<'_> {
 
         let planned_ms = story.details.not_before_ms;
         let planned = clock::local(planned_ms, &words.zone);
-        let planned_day = words.weekday_and_date(planned.date());
         let today = clock::local(words.now_ms, &words.zone).date();
 
         let values = context! {
             texts => Serde(&revealed.details.texts),
             customer => message.sheet_row.as_ref().and_then(|row| row.name.as_deref()),
             appointment_time => message.appointment().map(|at| words.booked(at)),
-            planned => format!("{planned_day} {}", planned.strftime("%H:%M")),
+            planned => words.weekday_and_time(planned_ms),
             is_early => planned_ms > words.now_ms,
             is_other_day => planned.date() != today,
             ..common

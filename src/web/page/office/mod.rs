@@ -13,7 +13,7 @@ use minijinja::context;
 use minijinja::value::{Serde, Value};
 use onceward_wire::Answer;
 
-use super::Visit;
+use super::{Visit, as_refused};
 use crate::operations::Kind;
 
 const ROWS_SHOWN: usize = 200;
@@ -57,11 +57,7 @@ impl Visit<'_> {
     fn form_with(&self, problem: &str, template: &str, values: Value) -> Answer {
         let typed =
             BTreeMap::from_iter(TYPED.map(|name| (name, self.field(name).unwrap_or_default())));
-        let mut answer = self.render(
-            template,
-            context! { problem, typed => Serde(typed), ..values },
-        );
-        answer.status = Kind::Usage.codes().1;
-        answer
+        let values = context! { problem, typed => Serde(typed), ..values };
+        as_refused(Kind::Usage, self.render(template, values))
     }
 }
