@@ -1,27 +1,35 @@
-//! A value that several threads read, and that a reload replaces.
+//! Values that several threads read and change.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-pub(crate) struct Current<T>(Arc<Mutex<Arc<T>>>);
+/// A value that a reload replaces.
+pub(crate) type Current<T> = SharedCell<Arc<T>>;
 
-impl<T> Current<T> {
-    pub(crate) fn new(value: Arc<T>) -> Self {
+/// A value behind a lock, which its clones share. A thread's panic does not make it unusable.
+#[derive(Default)]
+pub(crate) struct SharedCell<T>(Arc<Mutex<T>>);
+
+impl<T> SharedCell<T> {
+    pub(crate) fn new(value: T) -> Self {
         Self(Arc::new(Mutex::new(value)))
     }
 
-    pub(crate) fn get(&self) -> Arc<T> {
-        self.0
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .clone()
-    }
-
-    pub(crate) fn set(&self, value: Arc<T>) {
-        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = value;
+    pub(crate) fn lock(&self) -> MutexGuard<'_, T> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-impl<T> Clone for Current<T> {
+impl<T: Clone> SharedCell<T> {
+    pub(crate) fn get(&self) -> T {
+        self.lock().clone()
+    }
+
+    pub(crate) fn set(&self, value: T) {
+        *self.lock() = value;
+    }
+}
+
+impl<T> Clone for SharedCell<T> {
     fn clone(&self) -> Self {
         Self(self.0.clone())
     }

@@ -3,10 +3,10 @@
 
 use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use crate::base::clock;
+use crate::base::current::SharedCell;
 
 /// A failure is shown for this long after it last happened, so that a thread that fails repeatedly
 /// never looks healthy in between.
@@ -68,7 +68,7 @@ impl Failure {
 }
 
 #[derive(Clone, Default)]
-pub(crate) struct Health(Arc<Mutex<BTreeMap<Thread, Failure>>>);
+pub(crate) struct Health(SharedCell<BTreeMap<Thread, Failure>>);
 
 impl Health {
     /// Records a failure, and logs it unless it repeats the last one.
@@ -78,7 +78,7 @@ impl Health {
             cause: cause.into(),
             at: clock::mono(),
         };
-        let previous = self.lock().insert(thread, failure.clone());
+        let previous = self.0.lock().insert(thread, failure.clone());
 
         let is_repeat = previous
             .is_some_and(|previous| previous.is_recent() && previous.cause == failure.cause);
@@ -96,14 +96,11 @@ impl Health {
 
     /// The latest failure of each thread that has failed recently.
     pub(crate) fn failures(&self) -> Vec<Failure> {
-        self.lock()
+        self.0
+            .lock()
             .values()
             .filter(|failure| failure.is_recent())
             .cloned()
             .collect()
-    }
-
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<Thread, Failure>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

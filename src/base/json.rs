@@ -1,11 +1,12 @@
 //! JSON parsing beyond serde_json: strict for responses, lenient for payloads.
 
 use std::fmt;
-use std::sync::LazyLock;
 
-use regex_lite::{Captures, Regex};
+use regex_lite::Captures;
 use serde::de::{Deserialize, Deserializer, Error, IgnoredAny, MapAccess, SeqAccess, Visitor};
 use serde_json::{Map, Number, Value};
+
+use crate::base::text::pattern::regex;
 
 /// Parses JSON, but rejects duplicate keys: such a response is ambiguous and proves nothing.
 pub(crate) fn strict(body: &[u8]) -> Option<Value> {
@@ -17,20 +18,18 @@ pub(crate) fn strict(body: &[u8]) -> Option<Value> {
 /// Takes a parsed object or array and its source. Each integer beyond 64 bits, which parsing has
 /// rounded, becomes a string with its exact digits.
 pub(crate) fn with_exact_integers(parsed: Value, source: &[u8]) -> Value {
-    static STRING_OR_NUMBER: LazyLock<Regex> =
-        LazyLock::new(|| Regex::new(r#""(?:[^"\\]|\\.)*"|[-+.\deE]+"#).expect("a valid pattern"));
-
     let mut digits = source.split(|byte| !byte.is_ascii_digit());
     if parsed.is_number() || digits.all(|run| run.len() < 20) {
         return parsed;
     }
 
+    let string_or_number = regex!(r#""(?:[^"\\]|\\.)*"|[-+.\deE]+"#);
     let quote = |token: &Captures<'_>| match &token[0] {
         long if rounded_integer(long).is_some() => format!("\"{long}\""),
         other => other.to_owned(),
     };
     let source = String::from_utf8_lossy(source);
-    strict(STRING_OR_NUMBER.replace_all(&source, quote).as_bytes()).unwrap_or(parsed)
+    strict(string_or_number.replace_all(&source, quote).as_bytes()).unwrap_or(parsed)
 }
 
 /// What parsing makes of these digits, if they exceed 64 bits.

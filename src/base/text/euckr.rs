@@ -14,7 +14,7 @@ static SYLLABLES: LazyLock<Vec<Option<[u8; 2]>>> =
     LazyLock::new(|| ('가'..='힣').map(encode).collect());
 
 /// The size of a text.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Measured {
     /// Length in bytes. Any line break counts as 2, because some vendors send CR LF.
     pub bytes: usize,
@@ -27,11 +27,7 @@ pub(crate) struct Measured {
 
 /// Measures a text, even one that cannot be encoded.
 pub(crate) fn measure(text: &str) -> Measured {
-    let mut measured = Measured {
-        bytes: 0,
-        outside_ksx1001: 0,
-        unencodable: None,
-    };
+    let mut measured = Measured::default();
     let mut after_cr = false;
 
     for character in text.chars() {

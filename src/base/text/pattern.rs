@@ -1,22 +1,28 @@
 //! Helpers for parsers that use regular expressions, and patterns with stars.
 
-/// The captures of a regular expression, which is compiled on first use.
-macro_rules! captures {
-    ($pattern:expr, $text:expr) => {{
+/// A regular expression, which is compiled on first use.
+macro_rules! regex {
+    ($pattern:expr) => {{
         static PATTERN: std::sync::LazyLock<regex_lite::Regex> =
             std::sync::LazyLock::new(|| regex_lite::Regex::new($pattern).expect("a valid pattern"));
-        PATTERN.captures($text)
+        &*PATTERN
     }};
+}
+pub(crate) use regex;
+
+/// The captures of a [`regex`].
+macro_rules! captures {
+    ($pattern:expr, $text:expr) => {
+        $crate::base::text::pattern::regex!($pattern).captures($text)
+    };
 }
 pub(crate) use captures;
 
-/// Whether a regular expression matches. It is compiled on first use.
+/// Whether a [`regex`] matches.
 macro_rules! is_match {
-    ($pattern:expr, $text:expr) => {{
-        static PATTERN: std::sync::LazyLock<regex_lite::Regex> =
-            std::sync::LazyLock::new(|| regex_lite::Regex::new($pattern).expect("a valid pattern"));
-        regex_lite::Regex::is_match(&PATTERN, $text)
-    }};
+    ($pattern:expr, $text:expr) => {
+        $crate::base::text::pattern::regex!($pattern).is_match($text)
+    };
 }
 pub(crate) use is_match;
 
