@@ -22,16 +22,10 @@ pub(crate) struct First {
 
 impl First {
     pub(crate) fn waiting(message: &Message) -> Self {
-        let Message {
-            kind,
-            recipient,
-            payload,
-            ..
-        } = message.clone();
         Self {
-            kind,
-            recipient,
-            payload,
+            kind: message.kind.clone(),
+            recipient: message.recipient.clone(),
+            payload: message.payload.clone(),
             status: Status::Pending,
             is_wiped: false,
         }

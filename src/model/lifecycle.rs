@@ -185,23 +185,27 @@ impl FromSql for Status {
 mod tests {
     use super::*;
 
+    fn inbox_with_message(status: Status) -> rusqlite::Connection {
+        let connection = rusqlite::Connection::open_in_memory().expect("opens");
+        connection
+            .execute_batch(crate::store::db::schema("inbox"))
+            .expect("the schema is sound");
+        connection
+            .execute(
+                "INSERT INTO inbox (message_id, source, dedup_key, kind, class, destination, recipient, payload, priority, urgency,
+                                    not_before_ms, due_ms, created_at_ms, taken_at_ms, status, updated_at_ms)
+                 VALUES ('ow-1', 'outbox', 'k', 'K', 'TRANSACTIONAL', 'd', '010', '{}', 5, 10, 0, 0, 0, 0, ?1, 0)",
+                [status],
+            )
+            .expect("inserted");
+        connection
+    }
+
     #[test]
     fn the_trigger_in_the_schema_allows_exactly_these_moves() {
         for from in Status::ALL {
             for to in Status::ALL.into_iter().filter(|to| *to != from) {
-                let connection = rusqlite::Connection::open_in_memory().expect("opens");
-                connection
-                    .execute_batch(crate::store::db::schema("inbox"))
-                    .expect("the schema is sound");
-                connection
-                    .execute(
-                        "INSERT INTO inbox (message_id, source, dedup_key, kind, class, destination, recipient, payload, priority, urgency,
-                                            not_before_ms, due_ms, created_at_ms, taken_at_ms, status, updated_at_ms)
-                         VALUES ('ow-1', 'outbox', 'k', 'K', 'TRANSACTIONAL', 'd', '010', '{}', 5, 10, 0, 0, 0, 0, ?1, 0)",
-                        [from],
-                    )
-                    .expect("inserted");
-                let moved = connection
+                let moved = inbox_with_message(from)
                     .execute("UPDATE inbox SET status = ?1, reason = 'new'", [to])
                     .is_ok();
                 assert_eq!(moved, from.may_become(to), "{from} -> {to}");
@@ -211,24 +215,10 @@ mod tests {
 
     #[test]
     fn an_unknown_outcome_does_not_wait_again_without_a_reason() {
-        let connection = rusqlite::Connection::open_in_memory().expect("opens");
-        connection
-            .execute_batch(crate::store::db::schema("inbox"))
-            .expect("the schema is sound");
-        for (row, status) in ["SENDING", "ERROR"].into_iter().enumerate() {
-            connection
-                .execute(
-                    "INSERT INTO inbox (message_id, source, dedup_key, kind, class, destination, recipient, payload, priority, urgency,
-                                        not_before_ms, due_ms, created_at_ms, taken_at_ms, status, updated_at_ms)
-                     VALUES (?1, 'outbox', ?1, 'K', 'TRANSACTIONAL', 'd', '010', '{}', 5, 10, 0, 0, 0, 0, ?2, 0)",
-                    (format!("ow-{row}"), status),
-                )
-                .expect("inserted");
+        for status in [Sending, Error] {
+            let inbox = inbox_with_message(status);
+            let moved = inbox.execute("UPDATE inbox SET status = 'PENDING'", []);
+            assert!(moved.is_err(), "{status}");
         }
-        assert!(
-            connection
-                .execute("UPDATE inbox SET status = 'PENDING'", [])
-                .is_err()
-        );
     }
 }

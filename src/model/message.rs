@@ -15,6 +15,7 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::base::named::named_enum;
 use crate::model::reason::ReasonCode;
 use crate::model::transcript::TranscriptSlot;
 
@@ -71,31 +72,15 @@ macro_rules! text_newtype {
 text_newtype!(MessageId);
 text_newtype!(DestinationName);
 
-/// Message class: decides the hours in which a message may be sent.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Hash)]
-pub enum Class {
-    /// May be sent at any hour.
-    Transactional,
-    /// May be sent only within the sending hours.
-    Advertising,
-}
-
-impl Class {
-    /// As written in the `class` column and in settings.
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Class::Transactional => "TRANSACTIONAL",
-            Class::Advertising => "ADVERTISING",
-        }
-    }
-
-    /// Parses the stored form.
-    pub fn parse(text: &str) -> Option<Self> {
-        match text {
-            "TRANSACTIONAL" => Some(Class::Transactional),
-            "ADVERTISING" => Some(Class::Advertising),
-            _ => None,
-        }
+named_enum! {
+    /// Message class: decides the hours in which a message may be sent. The spelling is that of the
+    /// `class` column and of the settings.
+    #[derive(Hash)]
+    Class {
+        /// May be sent at any hour.
+        Transactional = "TRANSACTIONAL",
+        /// May be sent only within the sending hours.
+        Advertising = "ADVERTISING",
     }
 }
 

@@ -1,8 +1,8 @@
 //! What `check --reveal` shows of its own message's request. It exists only in memory.
 
-use std::sync::{Arc, Mutex, PoisonError};
-
 use serde::{Deserialize, Serialize};
+
+use crate::base::current::SharedCell;
 
 /// One request and its response, with the secrets and the number masked.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -16,14 +16,14 @@ pub(crate) struct Transcript {
 
 /// Where an adapter leaves the transcript of a message's latest request. Clones share it.
 #[derive(Clone, Default)]
-pub(crate) struct TranscriptSlot(Arc<Mutex<Option<Transcript>>>);
+pub(crate) struct TranscriptSlot(SharedCell<Option<Transcript>>);
 
 impl TranscriptSlot {
     pub(crate) fn put(&self, transcript: Transcript) {
-        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = Some(transcript);
+        self.0.set(Some(transcript));
     }
 
     pub(crate) fn take(&self) -> Option<Transcript> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).take()
+        self.0.lock().take()
     }
 }

@@ -1,12 +1,10 @@
 //! Input that was refused, or that is partly ignored. Nothing else would show that a message is
 //! missing.
 
-use std::sync::LazyLock;
-
-use regex_lite::Regex;
 use serde::{Deserialize, Serialize};
 
 use crate::base::clock;
+use crate::base::text::pattern::regex;
 use crate::model::recipient::{self, Region};
 
 /// The maximum number of records that are kept. Newer ones replace the oldest.
@@ -101,11 +99,9 @@ pub(crate) fn import_key(file_name: &str, class: Option<&str>, scope: [&str; 2])
 /// The first clause of an error, with any values masked. Errors show values after a colon, in
 /// quotes or in brackets.
 pub(crate) fn without_values(error: &str) -> String {
-    static VALUE: LazyLock<Regex> = LazyLock::new(|| {
-        Regex::new(r#""(?:[^"\\]|\\.)*"|\([^)]*\)|\+?\d[\d -]{5,}\d"#).expect("a valid pattern")
-    });
+    let value = regex!(r#""(?:[^"\\]|\\.)*"|\([^)]*\)|\+?\d[\d -]{5,}\d"#);
 
-    let masked = VALUE.replace_all(error, "\u{2026}");
+    let masked = value.replace_all(error, "\u{2026}");
     let end = [": ", ". ", "; ", ", like "]
         .iter()
         .filter_map(|mark| masked.find(mark))

@@ -244,12 +244,7 @@ mod tests {
             (("other", "sms", "ADVERTISING"), ad, sms, false),
         ] {
             let (destination, channel, kind) = opt_out;
-            let row = OptOut {
-                destination: destination.into(),
-                channel: channel.into(),
-                class: kind.into(),
-                job: None,
-            };
+            let row = scope(destination, channel, kind);
             let reason = judge(&[row], &message(class, "010-0000-0001", payload));
             assert_eq!(
                 reason.is_some(),

@@ -4,14 +4,13 @@
 //! Such a message therefore goes only while both the configured window and Kakao's are open.
 
 use jiff::civil::time;
-use jiff::tz::{TimeZone, offset};
 
 use super::Stage;
-use super::window::{Hours, Window};
+use super::window::{Hours, KOREAN_TIME, Window};
 use crate::config::{Settings, WindowSettings};
 use crate::model::content::{self, Native};
 use crate::model::message::Message;
-use crate::model::recipient::{self, frozen};
+use crate::model::recipient;
 
 /// The hours in which a message can be claimed.
 pub(super) const DESCRIPTION: &str = "08:00 to 20:40, Korean time";
@@ -32,18 +31,14 @@ pub(super) fn apply_to(settings: &Settings, message: &Message) -> bool {
         return false;
     }
 
-    let is_abroad = frozen::abroad(frozen::country(&message.payload).as_deref()).is_some();
     let region = content::region(&message.payload).unwrap_or(recipient::Region::KOREA);
-    !is_abroad
-        && recipient::keys(&message.recipient, region)
-            .iter()
-            .any(|key| key.starts_with("+82"))
+    recipient::may_go_to_korea(&message.recipient, &message.payload, region)
 }
 
 /// Like [`Window::judge`], for the times that `configured` shares with Kakao's hours.
 pub(super) fn judge(configured: &Window, due_ms: i64, stage: Stage, now_ms: i64) -> Hours {
     let kakao = Window::new(
-        TimeZone::fixed(offset(9)),
+        KOREAN_TIME,
         WindowSettings {
             opens: time(8, 0, 0, 0),
             closes: time(20, 50, 0, 0),
@@ -75,15 +70,10 @@ pub(super) fn judge(configured: &Window, due_ms: i64, stage: Stage, now_ms: i64)
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::policy::tests::in_december as ms;
 
     #[test]
     fn both_windows_must_be_open() {
-        let ms = |text: &str| {
-            format!("2026-12-{text}+09:00")
-                .parse::<jiff::Timestamp>()
-                .expect("a time")
-                .as_millisecond()
-        };
         let window = |opens, closes| {
             let settings = WindowSettings {
                 opens: time(opens, 0, 0, 0),
@@ -91,7 +81,7 @@ mod tests {
                 relay_until: time(closes - 1, 50, 0, 0),
                 is_written: true,
             };
-            Window::new(TimeZone::fixed(offset(9)), settings)
+            Window::new(KOREAN_TIME, settings)
         };
 
         for (configured, stage, now, expected) in [

@@ -62,7 +62,8 @@ impl Policy {
     /// When the quiet hours end, if they are in force now.
     pub(crate) fn quiet_until(&self, now_ms: i64) -> Option<i64> {
         let (from, until) = self.settings.agent.quiet_hours?;
-        let now = clock::local(now_ms, &self.timezone);
+        let zone = &self.settings.agent.timezone;
+        let now = clock::local(now_ms, zone);
 
         let has_begun = now.time() >= from;
         let is_before_end = now.time() < until;
@@ -81,8 +82,7 @@ impl Policy {
         } else {
             now.date().saturating_add(1.day())
         };
-        let end = self
-            .timezone
+        let end = zone
             .to_ambiguous_timestamp(day.to_datetime(until))
             .later()
             .ok()?;
@@ -127,6 +127,7 @@ mod tests {
     use super::*;
     use crate::base::clock::Now;
     use crate::policy::Stage;
+    use crate::policy::tests::in_december as ms;
 
     fn policy(zone: &str, quiet_hours: &str) -> Policy {
         let text = format!(
@@ -134,14 +135,6 @@ mod tests {
              [[route]]\nkind = 'REMINDER'\ndestination = 'd'\nmax_age = '6h'\n[[route]]\nkind = '*'\ndestination = 'd'"
         );
         Policy::new(&text.parse().expect("settings"))
-    }
-
-    /// A day in December and a time, in Seoul.
-    fn ms(text: &str) -> i64 {
-        format!("2026-12-{text}+09:00")
-            .parse::<jiff::Timestamp>()
-            .expect("a moment")
-            .as_millisecond()
     }
 
     #[test]

@@ -28,8 +28,6 @@ pub(crate) mod retry;
 pub(crate) mod route;
 pub(crate) mod window;
 
-use jiff::tz::TimeZone;
-
 use self::environment::Environment;
 use self::window::{Hours, Windows};
 use crate::base::clock::{self, Now};
@@ -41,7 +39,6 @@ pub(crate) use crate::model::recipient::frozen as number;
 /// The sending rules: test environment, deadlines, lateness and advertising hours.
 #[derive(Debug)]
 pub struct Policy {
-    timezone: TimeZone,
     advertising: Windows,
     environment: Environment,
     settings: Settings,
@@ -88,7 +85,6 @@ impl Policy {
         let agent = &settings.agent;
         Self {
             settings: settings.clone(),
-            timezone: agent.timezone.clone(),
             advertising: Windows::new(settings),
             environment: Environment::in_region(
                 &agent.environment,
@@ -104,16 +100,13 @@ impl Policy {
 
     /// The local day of a time, `YYYY-MM-DD`.
     pub fn day(&self, now_ms: i64) -> String {
-        clock::local(now_ms, &self.timezone).date().to_string()
+        let zone = &self.settings.agent.timezone;
+        clock::local(now_ms, zone).date().to_string()
     }
 
     /// Whether advertising that is due now could be sent at once.
     pub fn advertises(&self, now: Now) -> bool {
-        now.trusted
-            && matches!(
-                self.advertising.usual().judge(now.ms, Stage::Claim, now.ms),
-                Hours::Open(_)
-            )
+        now.trusted && self.advertising.usual().is_open(now.ms)
     }
 
     /// Like [`Self::advertises`], for a recipient in any country.
@@ -273,6 +266,11 @@ mod tests {
              [agent]\nenvironment = '{environment}'\nallowed_recipients = ['010-0000-0001']"
         );
         Policy::new(&text.parse().expect("settings"))
+    }
+
+    /// A day in December and a time, in Seoul.
+    pub(super) fn in_december(text: &str) -> i64 {
+        ms(&format!("2026-12-{text}"))
     }
 
     fn ms(text: &str) -> i64 {

@@ -25,7 +25,7 @@ pub(crate) enum Hours {
     Over,
 }
 
-const KOREAN_TIME: TimeZone = TimeZone::fixed(offset(9));
+pub(super) const KOREAN_TIME: TimeZone = TimeZone::fixed(offset(9));
 
 /// The advertising hours for each recipient. The default hours are those of Korean law, so on a
 /// server abroad, a Korean number gets them in Korean time.
@@ -59,7 +59,7 @@ impl Windows {
 
     pub(super) fn is_any_open(&self, now_ms: i64) -> bool {
         let mut windows = self.korean.iter().chain([&self.local]);
-        windows.any(|window| matches!(window.judge(now_ms, Stage::Claim, now_ms), Hours::Open(_)))
+        windows.any(|window| window.is_open(now_ms))
     }
 
     pub(super) fn of(&self, message: &Message) -> &Window {
@@ -130,6 +130,11 @@ impl Window {
             }
         }
         Hours::Over
+    }
+
+    /// Whether a message that is due now can be claimed at once.
+    pub(super) fn is_open(&self, now_ms: i64) -> bool {
+        matches!(self.judge(now_ms, Stage::Claim, now_ms), Hours::Open(_))
     }
 
     /// The hours in which a message can be claimed, for display: `08:00 to 20:40`.

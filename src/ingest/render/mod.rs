@@ -27,7 +27,7 @@ use crate::model::content::{
 };
 use crate::model::message::{Class, DestinationName, Message};
 use crate::model::reason::ReasonCode;
-use crate::model::recipient::{self, Region, frozen};
+use crate::model::recipient::{self, Region};
 use crate::policy::fitness;
 
 /// Whether the payload is neutral and its destination reads it as such.
@@ -49,7 +49,7 @@ pub(crate) fn render(settings: &Settings, input: &Message) -> Result<Rendered, U
     let native = Native::parse(&input.payload);
     let class = strictest(input, native.is_advertising());
     if class == Class::Advertising
-        && is_to_korea(input, settings.agent.region)
+        && recipient::may_go_to_korea(&input.recipient, &input.payload, settings.agent.region)
         && let Some(detail) = native.missing_marks()
     {
         return Err(Unfit::new(ReasonCode::AdvertisingMarks.with(detail)));
@@ -250,19 +250,6 @@ pub(crate) fn warnings(settings: &Settings, message: &Message) -> Vec<String> {
     Vec::from_iter(kakao::audience_warning(settings, message))
 }
 
-/// Whether a payload that is passed on unchanged may go to a Korean number.
-fn is_to_korea(message: &Message, region: Region) -> bool {
-    let is_abroad = frozen::abroad(frozen::country(&message.payload).as_deref()).is_some();
-    !is_abroad && may_be_korean(&message.recipient, region)
-}
-
-/// Whether any reading of a recipient is a Korean number.
-fn may_be_korean(text: &str, region: Region) -> bool {
-    recipient::keys(text, region)
-        .iter()
-        .any(|key| key.starts_with("+82"))
-}
-
 fn strictest(input: &Message, is_advertising: bool) -> Class {
     if is_advertising {
         Class::Advertising
@@ -290,7 +277,7 @@ fn render_neutral(
         && match &to {
             Some(to) => to.is_korean(),
             // An HTTP destination may accept a spelling that is too vague for `Number`.
-            None => may_be_korean(&input.recipient, region),
+            None => recipient::may_be_korean(&input.recipient, region),
         };
     if needs_marks {
         advertising::add_marks(&mut content, destination.content.advertiser.as_ref())?;

@@ -4,7 +4,7 @@
 
 use super::{ContentError, Neutral};
 use crate::base::text::normalize;
-use crate::base::text::pattern::captures;
+use crate::base::text::pattern::{captures, is_match};
 use crate::model::reason::ReasonCode;
 
 const MARK: &str = "(광고)";
@@ -33,12 +33,10 @@ pub(crate) fn is_marked(text: &str) -> bool {
     }
 
     let compact: String = normalize::for_parsing(text).split_whitespace().collect();
-    captures!(
+    is_match!(
         &format!("^([^0-9A-Za-z가-힣]|{})*{}", tag_pattern(), mark_pattern()),
         &compact
-    )
-    .is_some()
-        || captures!(&format!("{}.*(수신|무료)거부", mark_pattern()), &compact).is_some()
+    ) || is_match!(&format!("{}.*(수신|무료)거부", mark_pattern()), &compact)
 }
 
 /// The pattern of a tag that can precede the mark, such as `【Shop】` or `[(주)Shop]`.
@@ -128,18 +126,17 @@ fn has_all_marks(text: &str) -> bool {
 }
 
 fn ends_with_opt_out_number(text: &str) -> bool {
-    captures!(
+    is_match!(
         r"무료 ?(수신)? ?거부[\s:\])]*080[-. ]?\d{3,4}[-. ]?\d{4}[\s.\])]*$",
         text
     )
-    .is_some()
 }
 
 /// The marks that a text lacks, in words. Its notice may have any wording.
 pub(super) fn missing_marks(text: &str) -> Option<&'static str> {
     let text = normalize::for_unicode(text);
     let has_mark = text.trim_start().starts_with(MARK);
-    let has_number = captures!(r"(^|\D)080[-.) ]{0,2}\d{3,4}[-. ]?\d{4}(\D|$)", &text).is_some();
+    let has_number = is_match!(r"(^|\D)080[-.) ]{0,2}\d{3,4}[-. ]?\d{4}(\D|$)", &text);
 
     match (has_mark, has_number) {
         (true, true) => None,

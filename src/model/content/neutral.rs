@@ -5,7 +5,7 @@ use serde::Serialize;
 
 use super::fields::Fields;
 use super::variables::{self, Variables};
-use super::{Alimtalk, Brand, ContentError, Limits, MessageType, Number, Sms, SmsType};
+use super::{Alimtalk, Brand, ContentError, Limits, MessageType, Number, Sms};
 use crate::base::text::normalize;
 use crate::model::message::Message;
 use crate::model::reason::{self, ReasonCode};
@@ -122,15 +122,6 @@ impl Neutral {
                 Err(ContentError::new(error.code, detail))
             }
             sms => sms.map(Some),
-        }
-    }
-
-    /// The type that [`Neutral::sms`] chooses. A text that it refuses counts as an LMS only if it
-    /// is too long.
-    pub(super) fn sms_type(&self, to: &Number, limits: &Limits) -> Option<SmsType> {
-        match self.sms(to, limits) {
-            Ok(sms) => sms.map(|sms| sms.kind),
-            Err(error) => (error.code == ReasonCode::TooLong).then_some(SmsType::Lms),
         }
     }
 

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Alimtalk, Brand, Button, Limits, MessageType, Native, Neutral, Number, SmsType};
 use crate::base::text::{euckr, normalize};
+use crate::model::reason::ReasonCode;
 use crate::model::recipient::frozen;
 
 /// The text on one channel.
@@ -121,15 +122,12 @@ impl fmt::Display for FinalText {
 
 impl Neutral {
     /// The type of `text`. Without `limits`, the vendor has no LMS and splits a long SMS into
-    /// segments.
+    /// segments. A text that [`Neutral::sms`] refuses counts as an LMS only if it is too long.
     pub(crate) fn text_type(&self, to: Option<&Number>, limits: Option<&Limits>) -> MessageType {
-        let kind = to
-            .zip(limits)
-            .and_then(|(to, limits)| self.sms_type(to, limits));
-        if kind == Some(SmsType::Lms) {
-            MessageType::Lms
-        } else {
-            MessageType::Sms
+        match to.zip(limits).map(|(to, limits)| self.sms(to, limits)) {
+            Some(Ok(Some(sms))) if sms.kind == SmsType::Lms => MessageType::Lms,
+            Some(Err(error)) if error.code == ReasonCode::TooLong => MessageType::Lms,
+            _ => MessageType::Sms,
         }
     }
 

@@ -41,9 +41,6 @@ pub(crate) struct Sms {
     pub text: String,
     /// The subject, which only an LMS has.
     pub subject: Option<String>,
-    /// The size of `text`, as the network counts it.
-    pub bytes: usize,
-    pub bytes_max: usize,
 }
 
 impl Sms {
@@ -87,8 +84,6 @@ impl Sms {
             kind,
             text,
             subject,
-            bytes,
-            bytes_max,
         })
     }
 

@@ -1,12 +1,12 @@
 //! Masks phone numbers inside a key or a note.
 
 use std::ops::Range;
-use std::sync::LazyLock;
 
-use regex_lite::{Captures, Regex};
+use regex_lite::Captures;
 
 use super::phone::digit_groups;
 use super::{Confidence, Recipient, Region, calling_code, spelling};
+use crate::base::text::pattern::regex;
 
 /// A shorter run of digits is taken for no number, unless it is the message's own recipient.
 const DIGITS_MIN: usize = 9;
@@ -122,12 +122,10 @@ pub(crate) fn is_named_in(text: &str, own: &str) -> bool {
 /// Masks all that [`is_named_in`] can have found, for a recipient of which only `part` is still
 /// known: each address, and each long sequence of digits that has `part`.
 pub(crate) fn masked_by_part(text: &str, part: &str) -> String {
-    static CANDIDATE: LazyLock<Regex> = LazyLock::new(|| {
-        Regex::new(r"[\w.+-]+@[\w.-]+|\d(?:[ .()_/:-]*\d){6,}").expect("a valid pattern")
-    });
+    let candidate = regex!(r"[\w.+-]+@[\w.-]+|\d(?:[ .()_/:-]*\d){6,}");
 
     let clean = spelling::clean(text);
-    let masked = CANDIDATE.replace_all(&clean, |found: &Captures<'_>| {
+    let masked = candidate.replace_all(&clean, |found: &Captures<'_>| {
         let found = &found[0];
         let plain: String = found.chars().filter(char::is_ascii_alphanumeric).collect();
         if !plain.to_lowercase().contains(part) {

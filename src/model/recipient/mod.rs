@@ -23,7 +23,7 @@ pub(crate) use self::forms::{
 };
 pub(crate) use self::in_text::{is_named_in, masked_by_part, masked_in};
 pub(crate) use self::payload::{
-    keys_with_payload, number_in_other_region, with_origin, without_origin,
+    keys_with_payload, may_go_to_korea, number_in_other_region, with_origin, without_origin,
 };
 pub(crate) use self::phone::{Confidence, Phone};
 use self::plan::Origin;
@@ -132,6 +132,11 @@ pub(crate) fn is_toll_free(text: &str, region: Region) -> bool {
 /// is its E.164 form.
 pub(crate) fn keys(text: &str, region: Region) -> Vec<String> {
     keys_in_country(text, region, None)
+}
+
+/// Whether any reading of a recipient is a Korean number.
+pub(crate) fn may_be_korean(text: &str, region: Region) -> bool {
+    keys(text, region).iter().any(|key| key.starts_with("+82"))
 }
 
 /// Like [`keys`], for a message whose payload may have a `country`.

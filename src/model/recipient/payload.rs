@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use serde_json::value::RawValue;
 
 use super::forms::for_matching;
-use super::{Region, frozen, keys, keys_in_country};
+use super::{Region, frozen, keys, keys_in_country, may_be_korean};
 
 type Fields<'a> = BTreeMap<String, &'a RawValue>;
 
@@ -26,6 +26,12 @@ pub(crate) fn keys_with_payload(text: &str, payload: &str, region: Region) -> Ve
         }
     }
     all
+}
+
+/// Like [`may_be_korean`], unless the payload's `country` is another one.
+pub(crate) fn may_go_to_korea(text: &str, payload: &str, region: Region) -> bool {
+    let is_abroad = frozen::abroad(frozen::country(payload).as_deref()).is_some();
+    !is_abroad && may_be_korean(text, region)
 }
 
 /// The recipient in a spelling that means the same without the payload.

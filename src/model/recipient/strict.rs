@@ -2,7 +2,7 @@
 //! unprotected.
 
 use super::{Confidence, Phone, Recipient, RecipientError, Region, find_phones, spelling};
-use crate::base::text::pattern::captures;
+use crate::base::text::pattern::is_match;
 
 /// This many digits beside a phone number may be a second, mistyped one.
 const LEFTOVER_DIGITS: usize = 7;
@@ -85,36 +85,35 @@ pub(crate) fn take_split_numbers(words: &mut Vec<String>, region: Region) -> Vec
 
 /// Whether a text is a Korean mobile number without its 010, or with a doubled or wrong prefix.
 fn is_mangled_mobile(clean: &str) -> bool {
-    captures!(
+    is_match!(
         r"^[2-9]\d{3}[-. ]\d{4}$|^(\+?82\W*82\W*0?|00|\+)10\W?\d{4}\W?\d{4}$",
         clean
     )
-    .is_some()
 }
 
 /// Whether a text has a shortened or encoded number beside a name or label.
 fn has_damaged_phone(clean: &str) -> bool {
-    captures!(
+    is_match!(
         r"(^|[^-\w])01\d-\d+-\d|\d[.,]\d+E\+\d|%2[Bb]\d{7}|[가-힣]: ?\d{9}",
         clean
     )
-    .is_some()
 }
 
 pub(crate) fn is_date(text: &str) -> bool {
     text.contains(['-', '.', '/'])
-        && captures!(r"^((19|20)\d\d[-./] ?\d\d?[-./] ?\d\d?|\d\d?[-./]\d\d?[-./](19|20)?\d\d)\.?([ T]\D{0,4}\d\d?:[\d:.+Z]+( [AP]M)?)?$", text)
-            .is_some()
+        && is_match!(
+            r"^((19|20)\d\d[-./] ?\d\d?[-./] ?\d\d?|\d\d?[-./]\d\d?[-./](19|20)?\d\d)\.?([ T]\D{0,4}\d\d?:[\d:.+Z]+( [AP]M)?)?$",
+            text
+        )
 }
 
 /// Whether a text has a mistyped or partial number, one that is attached to a word, or half of
 /// `1,01E+09` after a split at the comma.
 pub(crate) fn resembles_phone(text: &str) -> bool {
-    captures!(
+    is_match!(
         r"(^|[^-\da-f])([0Oo][\dOol]{1,3}[-. ][\dOol*]{3,4}[-. ][\dOol*]{3}|[0Oo]1[0Oo]\d{7})|^\d+E\+\d\d$|^\d{3,4}[- ]\d{4}$|^(?i:tel|hp|phone)\W?\d{7}",
         text
     )
-    .is_some()
 }
 
 /// Whether a text has digits beyond the `found` numbers that may be a second, abbreviated number.
@@ -128,14 +127,12 @@ pub(crate) fn has_leftover(text: &str, found: &[Phone]) -> bool {
     let explained: usize = found.iter().map(|phone| phone.e164.len() - 1).sum();
 
     digits >= explained + LEFTOVER_DIGITS
-        || captures!(
+        || is_match!(
             r"(-\d{4}|\d{9}) ?[/~,] ?(\d{3,4}-)?\d{1,4}($|[/,)]| \D)",
             text
         )
-        .is_some()
-        || captures!(
+        || is_match!(
             r"\d{4} ?(~ ?\d|\(\d{4}\)|(또는|및|or|and|&) ?\d{4}($|[^-\d]))",
             text
         )
-        .is_some()
 }
