@@ -142,14 +142,14 @@ impl Account {
     }
 
     /// Blames the message instead of the account if the vendor denies it again after accepting
-    /// other messages in between. In that case, returns a `Refused` outcome to replace the denial.
+    /// other messages in between. In that case, returns `Refused` to replace the denial.
     /// Call this before the outcome is applied.
     pub(crate) fn blame_message(
         &mut self,
         id: i64,
         began: Instant,
         finished: &Finished,
-    ) -> Option<Outcome> {
+    ) -> Option<NotSentKind> {
         let earlier = self.take_denial(id);
 
         match &finished.reply.outcome {
@@ -166,24 +166,14 @@ impl Account {
             }
             Outcome::NotSent {
                 kind: NotSentKind::Denied,
-                code,
                 reason,
-                proof,
+                ..
             } => {
                 let others_succeed = earlier.is_some_and(|denial| denial.others_succeed)
                     && may_concern_one_message(reason)
                     && self.trouble().is_none();
                 self.add_denial(Denial { id, others_succeed });
-                if !others_succeed {
-                    return None;
-                }
-
-                Some(Outcome::NotSent {
-                    kind: NotSentKind::Refused,
-                    code: code.clone(),
-                    reason: reason.clone(),
-                    proof: proof.clone(),
-                })
+                others_succeed.then_some(NotSentKind::Refused)
             }
             _ => None,
         }

@@ -38,7 +38,6 @@ use self::breaker::{Backoff, BreakerState, CircuitBreaker};
 use self::comparison::Comparison;
 use self::polls::Polls;
 use self::rate::SLOW_DOWN;
-pub(crate) use self::rate::TokenLives;
 pub(crate) use self::trials::NextTrial;
 use self::trials::Trials;
 use self::unknown::Kind;
@@ -78,8 +77,6 @@ pub(crate) struct Destination {
     gap: Duration,
     /// The earliest start of the next request under the rate limit.
     next_start: Instant,
-    /// The timeout of one request.
-    timeout: Duration,
     /// The end of a pause that the vendor asked for, and the reason.
     slow_until: Option<(Instant, String)>,
     /// When the current unbroken series of refusals with status 503 began. `None` if the last
@@ -93,8 +90,7 @@ pub(crate) struct Destination {
     /// Whether the link may have caused the trip of `outcomes`. Once a probe succeeds, the
     /// destination then counts as open, but still sends a trial first.
     blames_link: bool,
-    /// How many consecutive unknown outcomes trip `outcomes`. 0 disables that breaker.
-    close_after_unknown: u32,
+    /// Trips `outcomes` at `close_after_unknown`. A setting of 0 disables that breaker.
     unknown_in_a_row: u32,
     /// Kinds whose last outcome was unknown, least recently tried first. Usually empty.
     kinds: Vec<Kind>,
@@ -150,13 +146,11 @@ impl Destination {
             agents: 1,
             gap,
             next_start: now + gap, // so that frequent restarts cannot exceed the rate
-            timeout: settings.timeout,
             slow_until: None,
             unavailable_since: None,
             link: outcomes.clone(),
             outcomes,
             blames_link: was_closed,
-            close_after_unknown: settings.close_after_unknown,
             unknown_in_a_row: 0,
             kinds: Vec::new(),
             account: Account::new(settings.capabilities().probe_logs_in),

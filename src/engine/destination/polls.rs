@@ -10,6 +10,7 @@
 //! - **"Never received" is trusted only once the vendor has kept saying so for long enough.** The
 //!   request may still be in transit, and the answer allows the message to be sent again.
 
+use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use super::Destination;
@@ -52,7 +53,7 @@ pub(super) struct Polls {
     messages_first_until: Instant,
     /// Messages that the vendor says it never received, each with the time of the first such
     /// answer. The request may still be in transit.
-    never_received: Vec<(i64, Instant)>,
+    never_received: BTreeMap<i64, Instant>,
 }
 
 /// The schedule of the fetches of delivery reports.
@@ -129,7 +130,7 @@ impl Polls {
             message_since_poll: true,
             last_started: now,
             messages_first_until: now,
-            never_received: Vec::new(),
+            never_received: BTreeMap::new(),
         }
     }
 
@@ -150,16 +151,6 @@ impl Polls {
     fn in_flight(&self) -> usize {
         let is_fetching = self.reports.is_some() && self.next_fetch().is_none();
         self.looking_up.len() + usize::from(is_fetching)
-    }
-
-    /// Records a "never received" answer, and returns the time of the first in this series.
-    fn never_received_since(&mut self, id: i64, now: Instant) -> Instant {
-        if let Some((_, since)) = self.never_received.iter().find(|(known, _)| *known == id) {
-            return *since;
-        }
-
-        self.never_received.push((id, now));
-        now
     }
 }
 
@@ -204,7 +195,7 @@ impl Destination {
 
         if self.settings.threads == 1 {
             let took = now.saturating_duration_since(self.polls.last_started);
-            self.polls.messages_first_until = now + took.min(self.timeout);
+            self.polls.messages_first_until = now + took.min(self.settings.timeout);
         }
     }
 
@@ -297,7 +288,7 @@ impl Destination {
 
     /// Discards a message's lookup results, which a newer request has made obsolete.
     pub(crate) fn forget_look_ups(&mut self, id: i64) {
-        self.polls.never_received.retain(|(known, _)| *known != id);
+        self.polls.never_received.remove(&id);
     }
 
     /// Records a lookup and frees its worker. True if the vendor has reported "never received" for
@@ -311,7 +302,7 @@ impl Destination {
             return false;
         }
 
-        let since = self.polls.never_received_since(id, now);
+        let since = *self.polls.never_received.entry(id).or_insert(now);
         let elapsed = now.saturating_duration_since(since);
         self.polls
             .trusted_after

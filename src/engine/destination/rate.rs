@@ -4,8 +4,6 @@
 //! share an outbox share the rate, so each multiplies the gap by their number. An idle destination
 //! saves up no more than [`CATCH_UP`], so there are no bursts.
 
-use std::collections::HashMap;
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use super::Destination;
@@ -20,22 +18,6 @@ const SLOW_DOWN_MAX: Duration = Duration::from_secs(3_600);
 const CATCH_UP: Duration = Duration::from_millis(20);
 /// The longest pause between a probe or a login and the next message.
 const AFTER_PROBE_MAX: Duration = Duration::from_secs(2);
-
-/// For each destination's index: how long its token was still usable when its last probe ended.
-#[derive(Clone, Default)]
-pub(crate) struct TokenLives(Arc<Mutex<HashMap<usize, Option<Duration>>>>);
-
-impl TokenLives {
-    pub(crate) fn set(&self, destination: usize, life: Option<Duration>) {
-        let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        all.insert(destination, life);
-    }
-
-    pub(crate) fn get(&self, destination: usize) -> Option<Duration> {
-        let all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        *all.get(&destination)?
-    }
-}
 
 /// The minimum interval between requests, or zero without a rate limit. It is 2% longer than the
 /// rate requires, so that [`CATCH_UP`] cannot exceed the rate in any second.

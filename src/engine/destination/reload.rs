@@ -59,8 +59,6 @@ impl Destination {
             name,
             free,
             gap,
-            timeout,
-            close_after_unknown,
             polls,
             settings,
             receiver,
@@ -72,8 +70,6 @@ impl Destination {
             free,
             gap,
             next_start,
-            timeout,
-            close_after_unknown,
             polls,
             settings,
             receiver,
@@ -84,7 +80,7 @@ impl Destination {
         // failover goes on without a new delay.
         kept.try_now(now);
         kept.close_if_misconfigured(now);
-        if close_after_unknown == 0 {
+        if kept.settings.close_after_unknown == 0 {
             kept.outcomes.succeed();
             kept.kinds.clear();
         }

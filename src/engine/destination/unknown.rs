@@ -62,7 +62,7 @@ impl Destination {
             BreakerState::Passing | BreakerState::Trial => None,
             BreakerState::Tripped(Some(next_trial)) => Some(next_trial - now),
             // The trial in flight ends within the timeout.
-            BreakerState::Tripped(None) => Some(self.timeout),
+            BreakerState::Tripped(None) => Some(self.settings.timeout),
         }
     }
 
@@ -106,7 +106,7 @@ impl Destination {
 
     /// Records an unknown outcome, which may trip the kind's breaker or the destination's.
     pub(super) fn learn_unknown(&mut self, kind: &str, began: Instant, reason: &str, now: Instant) {
-        if self.close_after_unknown == 0 {
+        if self.settings.close_after_unknown == 0 {
             return;
         }
 
@@ -154,7 +154,7 @@ impl Destination {
         reason: &str,
         now: Instant,
     ) {
-        if self.close_after_unknown == 0 {
+        if self.settings.close_after_unknown == 0 {
             return;
         }
 
@@ -168,7 +168,7 @@ impl Destination {
     /// Trips the destination's breaker after too many failures in a row, or after a failed trial.
     /// Returns whether it has tripped.
     fn trip_if_due(&mut self, began: Instant, reason: &str, now: Instant) -> bool {
-        if !self.is_unclear() && self.unknown_in_a_row < self.close_after_unknown {
+        if !self.is_unclear() && self.unknown_in_a_row < self.settings.close_after_unknown {
             return false;
         }
 
@@ -183,7 +183,7 @@ impl Destination {
     /// Stops counting an unknown outcome, because the vendor turned out to have the message.
     pub(crate) fn settled_unknown(&mut self, kind: &str) {
         self.unknown_in_a_row = self.unknown_in_a_row.saturating_sub(1);
-        if self.unknown_in_a_row < self.close_after_unknown {
+        if self.unknown_in_a_row < self.settings.close_after_unknown {
             self.outcomes.succeed();
         }
 

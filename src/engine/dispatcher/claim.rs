@@ -6,7 +6,6 @@
 use std::time::Duration;
 
 use super::Job;
-use super::gates::Gated;
 use super::plan::{Plan, Planner};
 use super::vendor::Poll;
 use crate::base::clock;
@@ -93,8 +92,7 @@ impl Planner<'_> {
                     .find(|lease| lease.source == waiting.source);
                 let lease_end = lease.map(|lease| lease.until);
 
-                let gated = self.claim_one(at, destination, waiting, lease_end)?;
-                if let Gated::Claimed(claim) = gated {
+                if let Some(claim) = self.claim_one(at, destination, waiting, lease_end)? {
                     destination.start_message(&claim.waiting.message.kind, self.mono);
                     if destination.account.trouble().is_some() {
                         destination.trials.start(claim.waiting.id, self.mono);

@@ -17,24 +17,21 @@
 //! and rows that the agent reads again after a crash or a restore are not counted either.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use crate::base::current::SharedCell;
 
 #[derive(Clone, Default)]
-pub(crate) struct DuplicateCounts(Arc<Mutex<BTreeMap<String, u64>>>);
+pub(crate) struct DuplicateCounts(SharedCell<BTreeMap<String, u64>>);
 
 impl DuplicateCounts {
     pub(crate) fn add(&self, source: &str, count: u64) {
         if count > 0 {
-            *self.lock().entry(source.to_owned()).or_default() += count;
+            *self.0.lock().entry(source.to_owned()).or_default() += count;
         }
     }
 
     /// The count of each source that has had a duplicate.
     pub(crate) fn by_source(&self) -> BTreeMap<String, u64> {
-        self.lock().clone()
-    }
-
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<String, u64>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.get()
     }
 }

@@ -1,7 +1,7 @@
 //! The dispatcher's input: its events, and the handle that other threads send them with.
 
-use std::sync::{Arc, Mutex, PoisonError};
-use std::time::Instant;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
 
 use crossbeam_channel::Sender;
 #[cfg(debug_assertions)]
@@ -18,9 +18,9 @@ use super::request_gate::RequestGate;
 use super::transcripts::Transcripts;
 use super::trials::NextTrials;
 use crate::adapters::NoReports;
+use crate::base::current::SharedCell;
 use crate::base::health::Health;
 use crate::base::{channel, clock};
-use crate::engine::destination::TokenLives;
 use crate::model::message::{Finished, MessageId, Outcome};
 use crate::model::reports::LookedUp;
 use crate::store::db;
@@ -36,6 +36,8 @@ pub enum Event {
         destination: usize,
         /// Success, or the failure.
         outcome: Result<(), Outcome>,
+        /// How long the destination's token was still usable at the end.
+        token_life: Option<Duration>,
     },
     /// A fetch of delivery reports has finished.
     Fetched {
@@ -125,9 +127,8 @@ pub struct ToDispatcher {
     pub(crate) requests: RequestGate,
     pub(crate) reloads: Reloads,
     pub(crate) started: Instant,
-    pub(crate) token_lives: TokenLives,
     pub(crate) transcripts: Transcripts,
-    suspension: Arc<Mutex<Option<Suspension>>>,
+    suspension: SharedCell<Option<Suspension>>,
 }
 
 impl ToDispatcher {
@@ -143,10 +144,9 @@ impl ToDispatcher {
             requests: RequestGate::default(),
             reloads: Reloads::default(),
             started: clock::mono(),
-            token_lives: TokenLives::default(),
             transcripts: Transcripts::default(),
             feed: Arc::default(),
-            suspension: Arc::default(),
+            suspension: SharedCell::default(),
         }
     }
 
@@ -160,17 +160,11 @@ impl ToDispatcher {
 
     /// Why nothing is sent, as of the last turn.
     pub(crate) fn suspension(&self) -> Option<Suspension> {
-        self.suspension
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .clone()
+        self.suspension.get()
     }
 
     pub(super) fn publish(&self, why: Option<Suspension>) {
-        *self
-            .suspension
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner) = why;
+        self.suspension.set(why);
     }
 
     /// Runs `work` in the next turn, and waits for the commit. `work` may run more than once. If it

@@ -20,11 +20,11 @@
 //! - A move never evades an opt-out: those of both destinations apply.
 
 use std::collections::{BTreeSet, HashMap};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use super::FinishedRequest;
 use super::plan::{Plan, Planner};
+use crate::base::current::SharedCell;
 use crate::config::{Fallback, Settings};
 use crate::engine::destination::{Destination, Permit};
 use crate::ingest::render;
@@ -54,7 +54,7 @@ pub(super) struct Failover {
 /// The destinations that are down and have no movable message left in the inbox. Relays claim more
 /// of their messages from shared outboxes, so that the fallback has messages to send.
 #[derive(Clone, Default)]
-pub(crate) struct FailoverDemand(Arc<Mutex<Vec<DestinationName>>>);
+pub(crate) struct FailoverDemand(SharedCell<Vec<DestinationName>>);
 
 /// One direction in which messages can move: from a route's destination to its fallback, or back.
 struct Direction {
@@ -74,11 +74,7 @@ struct Direction {
 
 impl FailoverDemand {
     pub(crate) fn contains(&self, name: &str) -> bool {
-        self.0
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .iter()
-            .any(|one| one.as_str() == name)
+        self.0.lock().iter().any(|one| one.as_str() == name)
     }
 }
 
@@ -145,7 +141,7 @@ impl Failover {
             }
         }
 
-        *self.demand.0.lock().unwrap_or_else(PoisonError::into_inner) = demand;
+        self.demand.0.set(demand);
         Ok(())
     }
 
@@ -193,7 +189,7 @@ impl Failover {
 }
 
 impl Planner<'_> {
-    /// Returns a `Postponed` outcome to replace one that could end the message before it can move
+    /// Returns `Postponed` to replace an outcome that could end the message before it can move
     /// to the route's other destination. There are two cases: repeated 503 refusals, which must not
     /// use up its attempts, and an opt-out that the worker finds after a failover, which may cover
     /// only the fallback. The next claim checks that opt-out again.
@@ -201,16 +197,10 @@ impl Planner<'_> {
         &self,
         destination: &mut Destination,
         done: &FinishedRequest,
-    ) -> rusqlite::Result<Option<Outcome>> {
+    ) -> rusqlite::Result<Option<NotSentKind>> {
         let reply = &done.finished.reply;
         let is_unavailable = destination.track_availability(reply, self.mono);
-        let Outcome::NotSent {
-            kind,
-            code,
-            reason,
-            proof,
-        } = &reply.outcome
-        else {
+        let Outcome::NotSent { kind, reason, .. } = &reply.outcome else {
             return Ok(None);
         };
 
@@ -222,12 +212,7 @@ impl Planner<'_> {
             _ => return Ok(None),
         }
 
-        Ok(Some(Outcome::NotSent {
-            kind: NotSentKind::Postponed,
-            code: code.clone(),
-            reason: reason.clone(),
-            proof: proof.clone(),
-        }))
+        Ok(Some(NotSentKind::Postponed))
     }
 
     /// Whether the message has a neutral payload, and its route offers another destination.
@@ -464,7 +449,7 @@ impl Direction {
         to: &DestinationName,
         rendered: &Rendered,
     ) -> rusqlite::Result<Placement> {
-        if !planner.requests.admits(planner.turn, waiting)? {
+        if !planner.handle.requests.admits(planner.turn, waiting)? {
             return Ok(Placement::Stays);
         }
 

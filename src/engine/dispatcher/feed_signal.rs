@@ -1,8 +1,10 @@
 //! Wakes the threads that wait for new result events after a commit. While none waits, this costs
 //! the dispatcher one uncontended lock.
 
-use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Condvar, PoisonError};
 use std::time::Duration;
+
+use crate::base::current::SharedCell;
 
 /// The longest single wait. It is needed because committing a delivery report for an unfinished
 /// message, which is rare, wakes nobody.
@@ -12,7 +14,7 @@ const LONG_POLLS_MAX: usize = 16;
 
 #[derive(Default)]
 pub(crate) struct FeedSignal {
-    state: Mutex<State>,
+    state: SharedCell<State>,
     changed: Condvar,
     /// Each long poll holds a clone, so the reference count tracks their number.
     long_polls: Arc<()>,
@@ -29,13 +31,13 @@ impl FeedSignal {
     /// The number of notifications so far. Call this before reading the feed, and pass the result
     /// to [`Self::wait`], so that no commit in between is missed.
     pub(crate) fn version(&self) -> u64 {
-        self.lock().version
+        self.state.lock().version
     }
 
     /// Waits until there may be new events, for at most `timeout`. Returns false once the agent has
     /// stopped.
     pub(crate) fn wait(&self, version: u64, timeout: Duration) -> bool {
-        let mut state = self.lock();
+        let mut state = self.state.lock();
         state.waiters += 1;
 
         let (mut state, _) = self
@@ -51,7 +53,7 @@ impl FeedSignal {
 
     /// Reserves one of the slots for long polls until the result is dropped.
     pub(crate) fn reserve_long_poll(&self) -> Option<Arc<()>> {
-        let _state = self.lock();
+        let _state = self.state.lock();
         if Arc::strong_count(&self.long_polls) > LONG_POLLS_MAX {
             return None;
         }
@@ -59,7 +61,7 @@ impl FeedSignal {
     }
 
     pub(super) fn notify(&self) {
-        let mut state = self.lock();
+        let mut state = self.state.lock();
         state.version += 1;
         if state.waiters > 0 {
             self.changed.notify_all();
@@ -67,11 +69,7 @@ impl FeedSignal {
     }
 
     pub(crate) fn close(&self) {
-        self.lock().is_closed = true;
+        self.state.lock().is_closed = true;
         self.changed.notify_all();
-    }
-
-    fn lock(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

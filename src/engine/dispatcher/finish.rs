@@ -1,5 +1,6 @@
 //! Records a finished request: what it means for its destination, and for its message.
 
+use std::borrow::Cow;
 use std::time::Duration;
 
 use super::FinishedRequest;
@@ -25,8 +26,13 @@ impl Planner<'_> {
             .account
             .blame_message(done.id, done.began, finished);
         let spared = self.spare_for_failover(destination, done)?;
-        let replacement = own_fault.or(spared);
-        let outcome = replacement.as_ref().unwrap_or(&reply.outcome);
+        let mut outcome = Cow::Borrowed(&reply.outcome);
+        if let Some(new_kind) = own_fault.or(spared)
+            && let Outcome::NotSent { kind, .. } = outcome.to_mut()
+        {
+            *kind = new_kind;
+        }
+        let outcome = outcome.as_ref();
 
         if matches!(outcome, Outcome::Unknown { .. })
             && self.turn.retry_doubt(done.id)?.is_some()

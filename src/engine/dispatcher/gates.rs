@@ -90,14 +90,6 @@ impl Decision {
     }
 }
 
-/// What the gates have made of a message.
-#[expect(clippy::large_enum_variant, reason = "nearly every message is claimed")]
-pub(super) enum Gated {
-    Claimed(Claim),
-    /// The message is not sent now, and its new state is stored.
-    Stopped,
-}
-
 /// A due message on its way through the gates.
 struct Candidate<'a> {
     waiting: Waiting,
@@ -118,14 +110,14 @@ impl Candidate<'_> {
 
 impl Planner<'_> {
     /// Runs the gates, and makes the message SENDING if it passes all of them. `at` is the index of
-    /// its destination.
+    /// its destination. `None` means that the message is not sent now, and its new state is stored.
     pub(super) fn claim_one(
         &self,
         at: usize,
         destination: &Destination,
         waiting: Waiting,
         lease_end: Option<Instant>,
-    ) -> rusqlite::Result<Gated> {
+    ) -> rusqlite::Result<Option<Claim>> {
         let id = waiting.id;
         let mut candidate = Candidate {
             waiting,
@@ -147,15 +139,15 @@ impl Planner<'_> {
                 }
                 Decision::Recorded => {}
             }
-            return Ok(Gated::Stopped);
+            return Ok(None);
         }
 
         let cleared_at = opt_outs::cursor(self.turn)?;
         if !self.turn.claim(id)? {
-            return Ok(Gated::Stopped);
+            return Ok(None);
         }
 
-        Ok(Gated::Claimed(Claim {
+        Ok(Some(Claim {
             destination: at,
             age_from_ms: age::start_ms(self.turn, &candidate.waiting.message)?,
             waiting: candidate.waiting,
@@ -274,7 +266,8 @@ fn requests_were_read(
     planner: &Planner<'_>,
     candidate: &mut Candidate<'_>,
 ) -> rusqlite::Result<Decision> {
-    let is_admitted = planner.requests.admits(planner.turn, &candidate.waiting)?;
+    let requests = &planner.handle.requests;
+    let is_admitted = requests.admits(planner.turn, &candidate.waiting)?;
     Ok(Decision::recorded_if(!is_admitted))
 }
 

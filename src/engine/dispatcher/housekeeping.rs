@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use super::failover::Failover;
 use super::plan::{Plan, Planner};
 use crate::base::clock::{self, Now};
-use crate::config::{RetentionSettings, Settings};
+use crate::config::Settings;
 use crate::model::lifecycle::Status;
 use crate::policy::Policy;
 use crate::store::inbox::Turn;
@@ -20,8 +20,6 @@ pub(super) const INTERVAL: Duration = Duration::from_secs(1);
 const EXPIRED_MAX: u32 = 256;
 
 pub(super) struct Housekeeping {
-    retention: RetentionSettings,
-    event_retention: EventRetention,
     /// The monotonic and wall-clock times of the last committed run.
     last_run: Option<(Instant, Now)>,
     /// `None` in a command that runs without workers.
@@ -33,21 +31,14 @@ pub(super) struct Housekeeping {
 }
 
 impl Housekeeping {
-    pub(super) fn new(settings: &Settings, next_heartbeat: Option<Instant>) -> Self {
+    pub(super) fn new(next_heartbeat: Option<Instant>) -> Self {
         Self {
-            retention: settings.retention.clone(),
-            event_retention: EventRetention::new(settings),
             last_run: None,
             next_heartbeat,
             max_age_sweep: SweepPosition::default(),
             undecided: Walk::default(),
             checked_schema: None,
         }
-    }
-
-    pub(super) fn reconfigure(&mut self, settings: &Settings) {
-        self.retention = settings.retention.clone();
-        self.event_retention = EventRetention::new(settings);
     }
 
     pub(super) fn has_never_run(&self) -> bool {
@@ -139,7 +130,9 @@ impl Housekeeping {
     fn delete_old_data(&mut self, planner: &Planner<'_>) -> rusqlite::Result<()> {
         let settings = planner.rules.policy.settings();
 
-        planner.attempt("apply retention", |turn| turn.age(&self.retention, false))?;
+        planner.attempt("apply retention", |turn| {
+            turn.age(&settings.retention, false)
+        })?;
         planner.attempt("end undecided messages", |turn| {
             self.undecided = turn.end_undecided(settings, self.undecided)?;
             Ok(())
@@ -149,7 +142,7 @@ impl Housekeeping {
             planner.attempt("delete old unused input", |turn| turn.delete_ended_unused())?;
         }
         planner.attempt("delete old events", |turn| {
-            turn.expire_events(self.event_retention)
+            turn.expire_events(EventRetention::new(settings))
         })
     }
 

@@ -42,7 +42,6 @@ mod trouble;
 mod turn;
 mod vendor;
 
-use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Instant;
 
@@ -64,7 +63,7 @@ use self::trouble::Trouble;
 use crate::adapters::Vendor;
 use crate::base::health::Thread;
 use crate::base::{channel, clock};
-use crate::config::{LimitSettings, RetrySettings, Settings};
+use crate::config::{RetrySettings, Settings};
 use crate::engine::destination::Destination;
 use crate::model::message::{Message, MessageId, Sending};
 use crate::policy::Policy;
@@ -120,8 +119,6 @@ pub struct Dispatcher {
     leases: Vec<SourcePermission>,
     rules: Rules,
     housekeeping: Housekeeping,
-    limits: LimitSettings,
-    state_dir: PathBuf,
     /// Whether requests may be made. False when a command runs the dispatcher without workers.
     sends: bool,
     /// Wakes the relays when there are statuses to write back.
@@ -191,9 +188,7 @@ impl Dispatcher {
             leases,
             workers,
             rules,
-            housekeeping: Housekeeping::new(settings, first_heartbeat),
-            limits: settings.limits,
-            state_dir: settings.agent.state_dir.clone(),
+            housekeeping: Housekeeping::new(first_heartbeat),
             sends,
             wakers,
             stopping: false,

@@ -4,8 +4,9 @@
 //! while the shared database is down.
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
+
+use crate::base::current::SharedCell;
 
 /// How long a read of the pauses counts as recent. `pause --all-servers` waits equally long for the
 /// agents to confirm.
@@ -21,19 +22,16 @@ pub(super) const RECHECK: Duration = Duration::from_millis(50);
 /// For each source, the time at which its relay began its last complete read of the pauses in the
 /// shared outbox.
 #[derive(Clone, Default)]
-pub(crate) struct PauseReads(Arc<Mutex<HashMap<String, Instant>>>);
+pub(crate) struct PauseReads(SharedCell<HashMap<String, Instant>>);
 
 impl PauseReads {
     /// Call this only once the pauses that were read are durable in the inbox.
     pub(crate) fn report(&self, source: &str, began: Instant) {
-        self.0
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .insert(source.to_owned(), began);
+        self.0.lock().insert(source.to_owned(), began);
     }
 
     fn is_recent(&self, source: &str, now: Instant) -> bool {
-        let reads = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let reads = self.0.lock();
         reads
             .get(source)
             .is_some_and(|began| now < *began + READ_VALID_FOR)

@@ -4,12 +4,10 @@
 use std::time::Instant;
 
 use super::epoch::Epoch;
-use super::request_gate::RequestGate;
-use super::{Event, Job, Rules, SourcePermission, Suspension, Workers};
+use super::{Event, Job, Rules, SourcePermission, Suspension, ToDispatcher, Workers};
 use crate::base::clock::Now;
-use crate::base::health::{Health, Thread};
+use crate::base::health::Thread;
 use crate::engine::destination::Destination;
-use crate::engine::destination::TokenLives;
 use crate::model::condition::Scope;
 use crate::model::message::LogPosition;
 use crate::model::recipient::Region;
@@ -56,17 +54,13 @@ pub(super) struct Planner<'a> {
     pub(super) turn: &'a Turn<'a>,
     pub(super) rules: &'a Rules,
     pub(super) workers: &'a [Workers],
-    pub(super) health: &'a Health,
-    pub(super) requests: &'a RequestGate,
-    pub(super) token_lives: &'a TokenLives,
+    pub(super) handle: &'a ToDispatcher,
     pub(super) epoch: &'a Epoch,
     pub(super) limiter: Option<Limiter<'a>>,
     pub(super) region: Region,
     pub(super) now: Now,
     pub(super) mono: Instant,
-    /// When the agent started.
-    pub(super) started: Instant,
-    /// The start, or a later `adopt`.
+    /// The agent's start, or a later `adopt`.
     pub(super) jobs_awaited_since: Instant,
 }
 
@@ -79,11 +73,11 @@ impl Planner<'_> {
             Event::Probed {
                 destination,
                 outcome,
+                token_life,
             } => {
-                let token_life = self.token_lives.get(*destination);
                 let destination = &mut plan.destinations[*destination];
                 destination.finish_probe(outcome.as_ref().copied(), self.mono);
-                destination.pause_after_probe(token_life, self.mono);
+                destination.pause_after_probe(*token_life, self.mono);
             }
             Event::Fetched {
                 destination,
@@ -131,7 +125,7 @@ impl Planner<'_> {
         }
 
         let failure = format!("cannot {what}: {error}");
-        self.health.report(Thread::Dispatcher, failure);
+        self.handle.health.report(Thread::Dispatcher, failure);
         Ok(())
     }
 }

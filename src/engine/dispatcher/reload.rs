@@ -10,13 +10,14 @@
 //! ingest keeps the settings that it began with, and its write fails if the destinations have
 //! changed since.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use crossbeam_channel::{Sender, bounded};
 
 use super::{Dispatcher, Suspension, ToDispatcher, Workers, WriteError};
 use crate::base::clock;
+use crate::base::current::SharedCell;
 use crate::config::Settings;
 use crate::engine::destination::Destination;
 use crate::policy::Policy;
@@ -41,7 +42,7 @@ pub(super) struct Reloaded {
 
 /// What other threads need to know about reloads.
 #[derive(Clone, Default)]
-pub(crate) struct Reloads(Arc<Mutex<State>>);
+pub(crate) struct Reloads(SharedCell<State>);
 
 #[derive(Default)]
 struct State {
@@ -57,31 +58,27 @@ struct State {
 pub(crate) struct NamesVersion(u64);
 
 impl Reloads {
-    fn lock(&self) -> MutexGuard<'_, State> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     pub(super) fn is_pending(&self) -> bool {
-        self.lock().pending.is_some()
+        self.0.lock().pending.is_some()
     }
 
     /// The settings of the last reload, or `None` before the first.
     pub(crate) fn settings(&self) -> Option<Arc<Settings>> {
-        self.lock().settings.clone()
+        self.0.lock().settings.clone()
     }
 
     /// Read this before the settings that it is meant to describe.
     pub(crate) fn names_version(&self) -> NamesVersion {
-        self.lock().names_version
+        self.0.lock().names_version
     }
 
     /// Why the last reload found the settings invalid.
     pub(crate) fn settings_error(&self) -> Option<String> {
-        self.lock().settings_error.clone()
+        self.0.lock().settings_error.clone()
     }
 
     pub(crate) fn set_settings_error(&self, why: Option<String>) {
-        self.lock().settings_error = why;
+        self.0.lock().settings_error = why;
     }
 }
 
@@ -99,12 +96,12 @@ impl ToDispatcher {
     /// ones stay in force.
     pub(crate) fn reload(&self, reload: Reload) -> Result<(), NotSwitched> {
         let (switch, switched) = bounded(1);
-        self.reloads.lock().pending = Some((reload, switch));
+        self.reloads.0.lock().pending = Some((reload, switch));
 
         loop {
             // If the reload is no longer pending, the dispatcher has switched despite the obstacle.
             if let Some(why) = self.obstacle_to_reload()
-                && self.reloads.lock().pending.take().is_some()
+                && self.reloads.0.lock().pending.take().is_some()
             {
                 return Err(why);
             }
@@ -154,7 +151,7 @@ impl Dispatcher {
         if self.stopping || !self.destinations.iter().all(Destination::is_idle) {
             return false;
         }
-        let Some((reload, switch)) = self.handle.reloads.lock().pending.take() else {
+        let Some((reload, switch)) = self.handle.reloads.0.lock().pending.take() else {
             return false;
         };
         let settings = reload.settings;
@@ -170,13 +167,11 @@ impl Dispatcher {
         self.workers = reload.workers; // the old workers exit, because their queues close
         self.rules.policy = reload.policy;
         self.rules.retry = settings.retry.clone();
-        self.limits = settings.limits;
-        self.housekeeping.reconfigure(&settings);
         self.failover.reconfigure(&settings);
 
         (reload.on_switch)();
 
-        let mut shared = self.handle.reloads.lock();
+        let mut shared = self.handle.reloads.0.lock();
         shared.settings = Some(settings);
         if have_names_changed {
             shared.names_version.0 += 1;

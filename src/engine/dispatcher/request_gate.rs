@@ -18,11 +18,12 @@ mod corrections;
 mod stops;
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use self::stops::Stop;
 use crate::base::clock;
+use crate::base::current::SharedCell;
 use crate::store::inbox::actions::requests::BlockedMessage;
 use crate::store::inbox::{Turn, Waiting};
 use crate::store::outbox::requests::Corrections;
@@ -39,7 +40,7 @@ const START_TIMEOUT_MS: u32 = 1_000;
 
 /// The gates of all sources, shared between the relays and the dispatcher.
 #[derive(Clone, Default)]
-pub(crate) struct RequestGate(Arc<Mutex<HashMap<String, SourceGate>>>);
+pub(crate) struct RequestGate(SharedCell<HashMap<String, SourceGate>>);
 
 #[derive(Default)]
 struct SourceGate {
@@ -136,7 +137,7 @@ impl RequestGate {
     /// Makes the messages up to `last_row` wait for the next read of their source, or for its failure.
     /// Call this in the turn that ends a pause.
     pub(crate) fn start_over(&self, last_row: i64) {
-        let mut gates = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut gates = self.0.lock();
         for gate in gates.values_mut().filter(|gate| gate.relay.is_some()) {
             gate.resumed = Some(clock::mono());
             gate.knows_corrections = false;
@@ -206,7 +207,7 @@ impl RequestGate {
     }
 
     fn with<T>(&self, source: &str, work: impl FnOnce(&mut SourceGate) -> T) -> T {
-        let mut gates = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut gates = self.0.lock();
         match gates.get_mut(source) {
             Some(gate) => work(gate),
             None => work(gates.entry(source.to_owned()).or_default()),

@@ -28,7 +28,7 @@ impl Dispatcher {
             Some(Suspension::Stopping)
         } else if let Err(error) = self.rules.opt_outs.check_place() {
             Some(Suspension::OutboxMoved(error.to_string()))
-        } else if disk::is_low(&self.state_dir) {
+        } else if disk::is_low(&self.rules.policy.settings().agent.state_dir) {
             Some(Suspension::DiskFull)
         } else {
             None

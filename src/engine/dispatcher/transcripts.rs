@@ -1,10 +1,10 @@
 //! The messages whose request and response a running `check --reveal` wants to see.
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use crate::base::clock;
+use crate::base::current::SharedCell;
 use crate::model::message::Message;
 use crate::model::transcript::{Transcript, TranscriptSlot};
 use crate::policy::route::CHECK_KIND;
@@ -14,17 +14,13 @@ const ABANDONED_AFTER: Duration = Duration::from_secs(3_600);
 
 /// The slots by `dedup_key`, which is known before the message can be claimed.
 #[derive(Clone, Default)]
-pub(crate) struct Transcripts(Arc<Mutex<HashMap<String, (Instant, TranscriptSlot)>>>);
+pub(crate) struct Transcripts(SharedCell<HashMap<String, (Instant, TranscriptSlot)>>);
 
 impl Transcripts {
-    fn slots(&self) -> MutexGuard<'_, HashMap<String, (Instant, TranscriptSlot)>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// Asks for the transcript of a test message that is about to be queued.
     pub(crate) fn expect(&self, key: &str) {
         let now = clock::mono();
-        let mut slots = self.slots();
+        let mut slots = self.0.lock();
 
         slots.retain(|_, (since, _)| now < *since + ABANDONED_AFTER);
         slots.insert(key.to_owned(), (now, TranscriptSlot::default()));
@@ -36,13 +32,13 @@ impl Transcripts {
             return None;
         }
 
-        let slots = self.slots();
+        let slots = self.0.lock();
         slots.get(&message.dedup_key).map(|(_, slot)| slot.clone())
     }
 
     /// Returns a transcript, and forgets it.
     pub(crate) fn take(&self, key: &str) -> Option<Transcript> {
-        let (_, slot) = self.slots().remove(key)?;
+        let (_, slot) = self.0.lock().remove(key)?;
         slot.take()
     }
 }

@@ -3,11 +3,11 @@
 //! The decision is made inside a turn, so two people who click at once get one trial. A request
 //! that is not granted is dropped. `src/engine/destination/trials.rs` has the limits.
 
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Instant;
 
 use super::failover::Failover;
 use super::plan::{Plan, Planner};
+use crate::base::current::SharedCell;
 use crate::engine::destination::{Destination, NextTrial};
 use crate::model::message::DestinationName;
 use crate::store::inbox::queue::signal::Occasion;
@@ -15,17 +15,17 @@ use crate::store::inbox::{By, Did};
 
 /// The destinations whose accounts are in trouble, as of the last turn.
 #[derive(Clone, Default)]
-pub(crate) struct NextTrials(Arc<Mutex<Vec<(DestinationName, NextTrial)>>>);
+pub(crate) struct NextTrials(SharedCell<Vec<(DestinationName, NextTrial)>>);
 
 impl NextTrials {
     pub(crate) fn of(&self, destination: &str) -> Option<NextTrial> {
-        let all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let all = self.0.lock();
         let (_, next) = all.iter().find(|(name, _)| name.as_str() == destination)?;
         Some(*next)
     }
 
     pub(super) fn publish(&self, plan: &Plan, now: Instant) {
-        let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut all = self.0.lock();
         all.clear();
 
         for destination in &plan.destinations {

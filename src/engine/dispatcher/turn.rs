@@ -134,15 +134,12 @@ impl Dispatcher {
             turn: &turn,
             rules: &self.rules,
             workers: &self.workers,
-            health: &self.handle.health,
-            requests: &self.handle.requests,
-            token_lives: &self.handle.token_lives,
+            handle: &self.handle,
             epoch: &epoch,
-            limiter: Limiter::new(&turn, &self.limits, Reading::at(now, read_at)),
+            limiter: Limiter::new(&turn, &settings.limits, Reading::at(now, read_at)),
             region: self.handle.opt_outs.region,
             now,
             mono,
-            started: self.handle.started,
             jobs_awaited_since,
         };
         if has_new_settings {

@@ -19,17 +19,7 @@ pub(crate) struct Inquiry {
 impl Fetcher {
     /// Looks up the message by its id and, if that does not settle it, by the ids of its originals
     /// and copies. If a `lookup` rule in the settings matched the vendor's answer for the message's
-    /// own id, returns that result for the caller to apply.
-    pub(crate) fn look_up(
-        &self,
-        queries: &dyn Queries,
-        id: i64,
-        dispatcher: &ToDispatcher,
-    ) -> Result<Option<LookedUp>, NoReports> {
-        Ok(self.inquire(queries, id, dispatcher)?.verdict)
-    }
-
-    /// [`Self::look_up`], for a caller that may send the message although it has no verdict.
+    /// own id, the caller gets that verdict to apply.
     pub(crate) fn inquire(
         &self,
         queries: &dyn Queries,

@@ -181,11 +181,11 @@ impl Worker {
         let outcome = self.guard(|| self.probe());
 
         let queries = self.reports.queries.as_ref();
-        let life = queries.and_then(|queries| queries.token_login()?.tokens.time_left());
-        self.dispatcher.token_lives.set(self.destination, life);
+        let token_life = queries.and_then(|queries| queries.token_login()?.tokens.time_left());
 
         self.dispatcher.send(Event::Probed {
             destination: self.destination,
+            token_life,
             outcome: outcome.unwrap_or_else(|| Err(crashed())),
         });
     }
@@ -222,7 +222,8 @@ impl Worker {
     fn run_lookup(&self, id: i64, message_id: MessageId) {
         let answer = self.guard(|| {
             let queries = self.reports.queries.as_deref()?;
-            self.reports.look_up(queries, id, &self.dispatcher).ok()?
+            let inquiry = self.reports.inquire(queries, id, &self.dispatcher).ok()?;
+            inquiry.verdict
         });
 
         self.dispatcher.send(Event::LookedUp {

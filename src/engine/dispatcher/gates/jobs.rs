@@ -33,12 +33,12 @@ pub(super) fn have_run(
 fn since_the_start(planner: &Planner<'_>, message: &Message) -> rusqlite::Result<Decision> {
     let Planner {
         turn,
-        started,
         jobs_awaited_since: since,
         mono,
         now,
         ..
     } = *planner;
+    let started = planner.handle.started;
     let waited = mono.saturating_duration_since(since);
     if waited >= first_run::WAIT_MAX {
         return Ok(Decision::Pass);

@@ -95,6 +95,10 @@ fn similar() -> Found {
     }])
 }
 
+fn look_up(vendor: &Records, id: i64, rig: &Rig) -> Result<Option<LookedUp>, NoReports> {
+    Ok(Fetcher::new("d").inquire(vendor, id, &rig.handle)?.verdict)
+}
+
 #[test]
 fn an_answer_that_settles_nothing_is_followed_by_a_lookup_of_the_other_ids() {
     let accepted = Found::ByRule(verdict(Status::Sent));
@@ -107,9 +111,7 @@ fn an_answer_that_settles_nothing_is_followed_by_a_lookup_of_the_other_ids() {
         let (rig, id) = restored_message();
         let vendor = Records::new(Ok(own), Ok(former));
 
-        Fetcher::new("d")
-            .look_up(&vendor, id, &rig.handle)
-            .expect("asked");
+        look_up(&vendor, id, &rig).expect("asked");
         assert_eq!(rig.state(id), "d SENT", "{:?}", vendor.own);
     }
 }
@@ -127,10 +129,7 @@ fn a_message_that_is_found_needs_no_other_lookup() {
         let (rig, id) = restored_message();
         let vendor = Records::new(Ok(own), Ok(Found::Nothing));
 
-        assert_eq!(
-            Fetcher::new("d").look_up(&vendor, id, &rig.handle),
-            Ok(returned)
-        );
+        assert_eq!(look_up(&vendor, id, &rig), Ok(returned));
         assert_eq!(rig.state(id), state);
         assert!(!vendor.was_asked_for_former_id());
     }
@@ -141,10 +140,7 @@ fn a_record_that_only_resembles_the_message_is_kept_for_an_operator() {
     let (rig, id) = restored_message();
     let vendor = Records::new(Ok(similar()), Ok(Found::ByRule(verdict(Status::Pending))));
 
-    assert_eq!(
-        Fetcher::new("d").look_up(&vendor, id, &rig.handle),
-        Ok(None)
-    );
+    assert_eq!(look_up(&vendor, id, &rig), Ok(None));
     assert_eq!(rig.state(id), "d HELD");
     assert_eq!(
         rig.store(|turn| LookupFindings::read(turn, id))
@@ -166,10 +162,7 @@ fn never_received_does_not_count_if_another_id_could_not_be_looked_up() {
         Err(failure.clone()),
     );
 
-    assert_eq!(
-        Fetcher::new("d").look_up(&vendor, id, &rig.handle),
-        Err(failure)
-    );
+    assert_eq!(look_up(&vendor, id, &rig), Err(failure));
     assert_eq!(
         rig.store(|turn| LookupFindings::read(turn, id))
             .error
