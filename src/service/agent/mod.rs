@@ -28,7 +28,7 @@ mod shared;
 pub(crate) mod source_names;
 
 use std::path::Path;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::thread::JoinHandle;
 
 use crossbeam_channel::{Receiver, Sender, bounded};
@@ -38,11 +38,10 @@ use self::relays::Relays;
 pub(crate) use self::reload::{ReloadError, Reloader};
 use self::services::Services;
 use crate::base::clock;
-use crate::base::current::Current;
+use crate::base::current::{Current, SharedCell};
 use crate::config::{DestinationSettings, Settings};
 use crate::engine::dispatcher::{Dispatcher, Event, Rules, ToDispatcher};
 use crate::net::client::date::server_of;
-use crate::service::alert::Alerts;
 use crate::service::maintenance::{Maintenance, OwnFiles};
 use crate::service::problems::Recorder;
 use crate::store::db::guard::{Guard, Writers};
@@ -145,7 +144,7 @@ impl Agent {
         let reloader = Reloader {
             dispatcher: to_dispatcher.clone(),
             relay_context,
-            services: Arc::new(Mutex::new(Services::new(settings))),
+            services: SharedCell::new(Services::new(settings)),
         };
 
         // The agent owns each thread from its start, so an error below stops them all before the
@@ -166,19 +165,22 @@ impl Agent {
             agent.start_services(parts, stop.clone())?;
         }
         let stop_relays = stop.clone();
-        agent.spawn_background("maintenance", move || maintenance.run(&stop))?;
+        let thread = spawn("maintenance", move || maintenance.run(&stop))?;
+        agent.background.push(thread);
         if !settings.forbids_sending {
-            agent.spawn_background("relays", move || relays.run(&stop_relays))?;
+            let thread = spawn("relays", move || relays.run(&stop_relays))?;
+            agent.background.push(thread);
         }
         if sends {
-            agent.start_alerts(settings)?;
+            let mut services = agent.reloader.services.lock();
+            services.start_alerts(&agent.to_dispatcher)?;
         }
         Ok(agent)
     }
 
     /// Starts the workers, the event webhook, and the thread that watches the secrets.
     fn start_services(&mut self, mut parts: Parts, stop: Receiver<()>) -> Result<(), StartError> {
-        let mut services = self.reloader.services();
+        let mut services = self.reloader.services.lock();
         parts.start_workers(&self.to_dispatcher, &mut services.workers)?;
         services.set_event_endpoint(parts.endpoint.take(), &self.to_dispatcher)?;
         services.adapters = parts.adapters;
@@ -188,21 +190,6 @@ impl Agent {
             let thread = spawn("secrets", move || reloader.watch_secrets(&readers, &stop))?;
             self.background.push(thread);
         }
-        Ok(())
-    }
-
-    fn start_alerts(&self, settings: &Settings) -> Result<(), StartError> {
-        let alerts = Alerts::start(settings, &self.to_dispatcher).map_err(StartError::Settings)?;
-        self.reloader.services().alerts = Some(alerts);
-        Ok(())
-    }
-
-    fn spawn_background(
-        &mut self,
-        name: &str,
-        work: impl FnOnce() + Send + 'static,
-    ) -> std::io::Result<()> {
-        self.background.push(spawn(name, work)?);
         Ok(())
     }
 
@@ -230,7 +217,7 @@ impl Drop for Agent {
     fn drop(&mut self) {
         // From here on every reload is refused, so the lock below is soon free.
         self.to_dispatcher.send(Event::Stop);
-        let mut services = self.reloader.services();
+        let mut services = self.reloader.services.lock();
         let settings = services.settings.clone();
         let workers = std::mem::take(&mut services.workers);
         let mut alerts = services.alerts.take();

@@ -5,7 +5,7 @@
 //! a failure changes nothing. The dispatcher then switches between two turns, with every old worker
 //! idle (`src/engine/dispatcher/reload.rs`). Last, the alerts and the event webhook follow.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use crossbeam_channel::Receiver;
@@ -16,7 +16,7 @@ use super::services::Services;
 use super::{Mode, StartError, forget_former_servers, join_all, wait_for_commit};
 use crate::adapters::running::Running;
 use crate::base::channel;
-use crate::base::current::Current;
+use crate::base::current::{Current, SharedCell};
 use crate::base::health::Thread;
 use crate::config::{Settings, SettingsError};
 use crate::engine::dispatcher::{Reload, ToDispatcher};
@@ -34,7 +34,7 @@ pub(crate) struct Reloader {
     pub(super) dispatcher: ToDispatcher,
     pub(super) relay_context: Current<RelayContext>,
     /// Locked during a reload, so that only one runs at a time.
-    pub(super) services: Arc<Mutex<Services>>,
+    pub(super) services: SharedCell<Services>,
 }
 
 /// Why a reload has failed. Except after [`Self::Incomplete`], the old settings stay in force.
@@ -55,19 +55,15 @@ pub(crate) enum ReloadError {
 }
 
 impl Reloader {
-    pub(super) fn services(&self) -> MutexGuard<'_, Services> {
-        self.services.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// Runs `work` on the agent's adapters. No reload replaces them meanwhile.
     pub(crate) fn with_adapters<T>(&self, work: impl FnOnce(&Running) -> T) -> T {
-        work(&self.services().adapters)
+        work(&self.services.lock().adapters)
     }
 
     /// Reads the settings file and all secrets, and applies them. Returns the changed keys that
     /// need a restart.
     pub(crate) fn reload(&self) -> Result<Vec<&'static str>, ReloadError> {
-        let mut services = self.services();
+        let mut services = self.services.lock();
         let result = self.load_and_apply(&mut services);
 
         let reloads = &self.dispatcher.reloads;
@@ -110,7 +106,7 @@ impl Reloader {
             return;
         }
 
-        let mut services = self.services();
+        let mut services = self.services.lock();
         let Some(settings) = services.settings.with_current_secrets(&closed) else {
             return;
         };
@@ -161,8 +157,10 @@ impl Reloader {
 
         // The next turn records the new settings, which the alerts and the event webhook read.
         wait_for_commit(dispatcher);
-        services
-            .restart_notifications(parts.endpoint, dispatcher)
-            .map_err(ReloadError::Incomplete)
+
+        // Both are tried even if one fails.
+        let alerts = services.start_alerts(dispatcher);
+        let webhook = services.set_event_endpoint(parts.endpoint, dispatcher);
+        alerts.and(webhook).map_err(ReloadError::Incomplete)
     }
 }

@@ -34,24 +34,17 @@ impl Services {
         }
     }
 
-    /// Restarts the alerts and updates the event webhook. It tries both even if one fails.
-    pub(super) fn restart_notifications(
-        &mut self,
-        endpoint: Option<Endpoint>,
-        dispatcher: &ToDispatcher,
-    ) -> Result<(), StartError> {
+    /// Starts the alerts, in place of any that are running.
+    pub(super) fn start_alerts(&mut self, dispatcher: &ToDispatcher) -> Result<(), StartError> {
         // The old threads end first, so that the new ones load the final history.
         let delays = match self.alerts.take() {
             Some(mut old) => old.finish(),
             None => Delays::default(),
         };
 
-        let alerts =
-            Alerts::resume(&self.settings, dispatcher, delays).map_err(StartError::Settings);
-        let webhook = self.set_event_endpoint(endpoint, dispatcher);
-
-        self.alerts = Some(alerts?);
-        webhook
+        let alerts = Alerts::start(self.settings.clone(), dispatcher, delays);
+        self.alerts = Some(alerts.map_err(StartError::Settings)?);
+        Ok(())
     }
 
     /// Starts, redirects or stops the event webhook. One that stays keeps its thread, so that it

@@ -209,14 +209,10 @@ fn post(client: &Client, url: &str, text: &str) -> Result<Receipt, DeliveryError
             status: Some(200..300),
             ..
         } => Ok(Receipt::Delivered),
-        Exchange::Unknown { status, reason } => {
-            let reason = reason::detail(&reason).to_owned();
-            Err(DeliveryError {
-                reason,
-                is_permanent: status.is_some_and(is_permanent),
-                retry_after: None,
-            })
-        }
+        Exchange::Unknown { status, reason } => Err(DeliveryError {
+            is_permanent: status.is_some_and(is_permanent),
+            ..DeliveryError::transient(reason::detail(&reason))
+        }),
         Exchange::NotSent { reason, .. } => Err(DeliveryError::transient(reason::detail(&reason))),
     }
 }

@@ -120,15 +120,15 @@ pub(super) struct News {
     newest: Option<i64>,
 }
 
-/// A group of messages whose alert is due, if any of them is still in trouble.
-pub(super) struct DueGroup {
+/// A group of messages whose alert is sent if any of them is still in trouble.
+pub(super) struct PendingGroup {
     pub name: String,
     /// The change number from which to count.
     pub after: Option<i64>,
     /// The number of messages, if `after` is unknown.
     pub count: u32,
-    /// Whether its interval has yet to end.
-    is_early: bool,
+    /// The end of its interval. `None` if the alert is due.
+    pub waits_until_ms: Option<i64>,
 }
 
 impl News {
@@ -144,21 +144,19 @@ impl News {
         }
     }
 
-    pub(super) fn of_group(group: &DueGroup, alert: Alert) -> Self {
+    pub(super) fn of_group(group: &PendingGroup, alert: Alert) -> Self {
         Self {
-            is_early: group.is_early,
+            is_early: group.waits_until_ms.is_some(),
             ..Self::event(group.name.clone(), alert)
         }
     }
 
     fn of(problem: &Lasting) -> Self {
         Self {
-            name: problem.name.clone(),
-            alert: problem.alert.clone(),
             resolved: Some(problem.resolved.clone()),
-            is_early: false,
             korean_resolved: problem.korean_resolved.clone(),
             newest: problem.newest,
+            ..Self::event(problem.name.clone(), problem.alert.clone())
         }
     }
 
@@ -197,40 +195,19 @@ impl Memory {
         known.untold = known.untold.saturating_add(messages);
     }
 
-    /// The groups of messages whose alerts are due.
-    pub(super) fn due_groups(&self, interval: Duration, now_ms: i64) -> Vec<DueGroup> {
-        let mut due = Vec::new();
-        for (name, known) in &self.known {
-            if known.untold > 0 && known.is_quiet(interval, now_ms) {
-                due.push(DueGroup {
-                    name: name.clone(),
-                    after: known.after,
-                    count: known.untold,
-                    is_early: false,
-                });
-            }
+    /// The groups of messages whose alerts are not delivered yet.
+    pub(super) fn pending_groups(&self, interval: Duration, now_ms: i64) -> Vec<PendingGroup> {
+        let mut pending = Vec::new();
+        for (name, known) in self.known.iter().filter(|(_, known)| known.untold > 0) {
+            let recent_ms = known.told_ms.filter(|_| !known.is_quiet(interval, now_ms));
+            pending.push(PendingGroup {
+                name: name.clone(),
+                after: known.after,
+                count: known.untold,
+                waits_until_ms: recent_ms.map(|told_ms| told_ms + ms(interval)),
+            });
         }
-        due
-    }
-
-    /// The groups whose alerts wait for their interval, each with the end of that.
-    pub(super) fn waiting_groups(&self, interval: Duration, now_ms: i64) -> Vec<(DueGroup, i64)> {
-        let mut waiting = Vec::new();
-        for (name, known) in &self.known {
-            if let Some(told_ms) = known.told_ms
-                && known.untold > 0
-                && !known.is_quiet(interval, now_ms)
-            {
-                let group = DueGroup {
-                    name: name.clone(),
-                    after: known.after,
-                    count: known.untold,
-                    is_early: true,
-                };
-                waiting.push((group, told_ms + ms(interval)));
-            }
-        }
-        waiting
+        pending
     }
 
     pub(super) fn allows_early_alert(&self, now_ms: i64) -> bool {
@@ -492,7 +469,8 @@ mod tests {
             let now = begin + Duration::from_secs(second as u64);
 
             let count = crate::base::text::format::count(untold, "message", "messages");
-            let groups = memory.due_groups(interval, now_ms).into_iter();
+            let pending = memory.pending_groups(interval, now_ms).into_iter();
+            let groups = pending.filter(|group| group.waits_until_ms.is_none());
             let alert = Alert::remark(format!("ERROR: {count}"), "");
             let mut news =
                 Vec::from_iter(groups.map(|group| News::event(group.name, alert.clone())));

@@ -50,18 +50,12 @@ pub(crate) struct Alerts {
 pub(crate) struct Delays(BTreeMap<&'static str, FirstSeen>);
 
 impl Alerts {
-    /// Starts a thread for each hook.
-    pub(crate) fn start(settings: &Settings, dispatcher: &ToDispatcher) -> Result<Self, String> {
-        Self::resume(settings, dispatcher, Delays::default())
-    }
-
-    /// Like [`Alerts::start`], but a problem does not wait anew for its alert.
-    pub(crate) fn resume(
-        settings: &Settings,
+    /// Starts a thread for each hook. A problem in `delays` does not wait anew for its alert.
+    pub(crate) fn start(
+        settings: Arc<Settings>,
         dispatcher: &ToDispatcher,
         mut delays: Delays,
     ) -> Result<Self, String> {
-        let settings = Arc::new(settings.clone());
         let (stop, stopped) = bounded(0);
         let inbox = Arc::new(Pool::new(&inbox::path(&settings.agent.state_dir)));
 
@@ -84,10 +78,7 @@ impl Alerts {
         let mut threads = BTreeMap::new();
         for notifier in notifiers {
             let name = notifier.hook.name();
-            let thread = std::thread::Builder::new()
-                .name("alert".into())
-                .spawn(|| notifier.run());
-            threads.insert(name, thread.map_err(|error| error.to_string())?);
+            threads.insert(name, spawn(|| notifier.run())?);
         }
 
         let mut heartbeat_thread = None;
@@ -99,10 +90,7 @@ impl Alerts {
                 inbox,
                 stop: stopped,
             };
-            let thread = std::thread::Builder::new()
-                .name("alert".into())
-                .spawn(|| heartbeat.run());
-            heartbeat_thread = Some(thread.map_err(|error| error.to_string())?);
+            heartbeat_thread = Some(spawn(|| heartbeat.run())?);
         }
 
         Ok(Self {
@@ -145,6 +133,13 @@ impl Drop for Alerts {
     fn drop(&mut self) {
         self.finish();
     }
+}
+
+fn spawn<T: Send + 'static>(
+    run: impl FnOnce() -> T + Send + 'static,
+) -> Result<JoinHandle<T>, String> {
+    let thread = std::thread::Builder::new().name("alert".into()).spawn(run);
+    thread.map_err(|error| error.to_string())
 }
 
 /// Sends a test alert to every hook and calls the heartbeat, and passes each result to `found`. A

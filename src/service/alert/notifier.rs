@@ -18,7 +18,7 @@ use rusqlite::Connection;
 
 use super::advice::Adviser;
 use super::hook::{DeliveryError, Hook};
-use super::memory::{DueGroup, FirstSeen, Lasting, Memory, News};
+use super::memory::{FirstSeen, Lasting, Memory, News, PendingGroup};
 use super::words::{self, Alert};
 use super::{POLL_EVERY, failed_start, korean, ongoing};
 use crate::base::health::Thread;
@@ -258,7 +258,7 @@ impl Notifier {
 
     /// The groups whose alerts wait for their interval, although an original would go first. `None`
     /// if it is too soon to search, or `inbox.db` cannot be read.
-    fn urgent_groups(&mut self, now: Instant, now_ms: i64) -> Option<Vec<DueGroup>> {
+    fn urgent_groups(&mut self, now: Instant, now_ms: i64) -> Option<Vec<PendingGroup>> {
         let seen = self.memory.seen;
         let is_current =
             |search: &EmptySearch| search.seen == seen && now < search.at + SEARCH_EVERY;
@@ -275,14 +275,12 @@ impl Notifier {
         };
 
         let mut urgent = Vec::new();
-        for (waiting, due_ms) in self
-            .memory
-            .waiting_groups(self.settings.alert.interval, now_ms)
-        {
-            let Some(after) = waiting
+        let interval = self.settings.alert.interval;
+        for waiting in self.memory.pending_groups(interval, now_ms) {
+            let after = waiting
                 .after
-                .filter(|_| words::may_have_corrections(&waiting.name))
-            else {
+                .filter(|_| words::may_have_corrections(&waiting.name));
+            let Some((after, due_ms)) = after.zip(waiting.waits_until_ms) else {
                 continue;
             };
 
@@ -304,7 +302,7 @@ impl Notifier {
     /// The due alerts about messages, counted now. An alert that has waited for its interval or for
     /// the hook is dropped if its messages have been dealt with since. If `inbox.db` cannot be
     /// read, the alerts stay pending.
-    fn news_of_messages(&mut self, due_groups: Vec<DueGroup>) -> Vec<News> {
+    fn news_of_messages(&mut self, due_groups: Vec<PendingGroup>) -> Vec<News> {
         let mut news = Vec::new();
         for due in due_groups {
             let Some(after) = due.after else {
@@ -359,7 +357,8 @@ impl Notifier {
         let interval = self.settings.alert.interval;
 
         let mut news = self.memory.news(&self.problems, interval, now, now_ms);
-        let mut due_groups = self.memory.due_groups(interval, now_ms);
+        let mut due_groups = self.memory.pending_groups(interval, now_ms);
+        due_groups.retain(|group| group.waits_until_ms.is_none());
         due_groups.extend(self.urgent_groups(now, now_ms).unwrap_or_default());
 
         let is_backing_off = now < self.next_try;

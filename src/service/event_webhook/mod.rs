@@ -6,7 +6,7 @@
 
 mod endpoint;
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use crossbeam_channel::{Receiver, Sender, TryRecvError, bounded};
@@ -14,7 +14,7 @@ use rusqlite::Connection;
 
 pub(crate) use self::endpoint::Endpoint;
 use self::endpoint::PushError;
-use crate::base::current::Current;
+use crate::base::current::{Current, SharedCell};
 use crate::base::health::{CRASHED, Thread};
 use crate::base::{channel, clock, kill};
 use crate::engine::dispatcher::ToDispatcher;
@@ -31,7 +31,7 @@ const BACKOFF_MAX: Duration = Duration::from_secs(60);
 pub(crate) struct EventWebhook {
     /// The receiver, which a reload can replace.
     pub(crate) endpoint: Current<Endpoint>,
-    tracker: Arc<Tracker>,
+    tracker: Tracker,
     /// Dropping it stops the thread.
     running: Sender<()>,
 }
@@ -51,10 +51,10 @@ impl EventWebhook {
             stored: progress,
             stored_at: Instant::now(),
         };
-        let tracker = Arc::new(Tracker {
-            state: Mutex::new(state),
+        let tracker = Tracker {
+            state: SharedCell::new(state),
             dispatcher,
-        });
+        };
 
         let (running, stop) = bounded(0);
         let endpoint = Current::new(Arc::new(endpoint));
@@ -84,8 +84,9 @@ impl EventWebhook {
 }
 
 /// The progress in memory, which is ahead of the stored one.
+#[derive(Clone)]
 struct Tracker {
-    state: Mutex<State>,
+    state: SharedCell<State>,
     dispatcher: ToDispatcher,
 }
 
@@ -96,14 +97,10 @@ struct State {
 }
 
 impl Tracker {
-    fn lock(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// Reports and skips pending events that retention has deleted. Returns the sequence number
     /// after which delivery continues.
     fn skip_expired(&self, last_expired: i64) -> i64 {
-        let progress = &mut self.lock().current;
+        let progress = &mut self.state.lock().current;
         let missed = last_expired - progress.acknowledged;
         if missed > 0 {
             let gap = Gap {
@@ -118,7 +115,7 @@ impl Tracker {
     }
 
     fn acknowledge(&self, seq: i64) {
-        let progress = &mut self.lock().current;
+        let progress = &mut self.state.lock().current;
         progress.acknowledged = seq;
         if progress.failure.take().is_some() {
             log::info!("[events] webhook: delivery has resumed");
@@ -128,7 +125,7 @@ impl Tracker {
     /// Stores the progress if it has changed and `interval` has passed. After a failure, the next
     /// call tries again.
     fn store_after(&self, interval: Duration) {
-        let mut state = self.lock();
+        let mut state = self.state.lock();
         if state.current == state.stored || state.stored_at.elapsed() < interval {
             return;
         }
@@ -148,7 +145,7 @@ impl Tracker {
 struct Pusher {
     endpoint: Current<Endpoint>,
     inbox: Connection,
-    tracker: Arc<Tracker>,
+    tracker: Tracker,
     stop: Receiver<()>,
     backoff: Duration,
 }
@@ -178,7 +175,7 @@ impl Pusher {
             .map_err(|error| PushError::new(format!("inbox.db: {error}")))?;
 
         if batch.is_empty() {
-            self.tracker.lock().current.failure = None;
+            self.tracker.state.lock().current.failure = None;
             self.tracker.store_after(STORE_EVERY);
             signal.wait(version, STORE_EVERY);
         }
@@ -217,7 +214,7 @@ impl Pusher {
             );
         }
 
-        self.tracker.lock().current.failure = Some(error.reason);
+        self.tracker.state.lock().current.failure = Some(error.reason);
         self.tracker.store_after(Duration::ZERO);
 
         self.backoff = (self.backoff * 2).clamp(BACKOFF_MIN, BACKOFF_MAX);

@@ -41,10 +41,6 @@ impl OwnFiles {
         }
     }
 
-    pub(super) fn both(&self) -> [&Path; 2] {
-        [&self.inbox, &self.outbox]
-    }
-
     fn erasure(&self) -> Result<Erasure, DbError> {
         Erasure::read(&Inbox::open_reader(&self.inbox)?)
             .map_err(|error| DbError::new(&self.inbox, error))

@@ -70,7 +70,7 @@ impl Maintenance {
         settings: &Settings,
         dispatcher: ToDispatcher,
     ) -> Result<Self, DbError> {
-        let places = files.both().map(FilePlace::of);
+        let places = [FilePlace::of(&files.inbox), FilePlace::of(&files.outbox)];
         let inbox = Inbox::open_reader(&files.inbox)?;
         Ok(Self {
             leftovers: Leftovers::read(&files.state_dir),

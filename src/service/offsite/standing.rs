@@ -26,18 +26,14 @@ pub(crate) enum Standing {
 }
 
 impl Standing {
-    fn of(revocation: Option<Revocation>, finding: Option<Ahead>) -> Self {
-        match (revocation, finding) {
+    pub(crate) fn read(state_dir: &Path) -> Self {
+        let finding = Record::read(state_dir).and_then(|record| record.ahead);
+        match (Witness::revocation(state_dir), finding) {
             (None, None) => Self::Clear,
             (None, Some(found)) => Self::Alerting(found),
             (Some(_), Some(found)) => Self::Suspended(found),
             (Some(why), None) => Self::Revoked(why),
         }
-    }
-
-    pub(crate) fn read(state_dir: &Path) -> Self {
-        let finding = Record::read(state_dir).and_then(|record| record.ahead);
-        Self::of(Witness::revocation(state_dir), finding)
     }
 
     /// Whether the agent sends nothing from its next turn until `adopt`.
