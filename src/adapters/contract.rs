@@ -56,7 +56,6 @@ use crate::model::reports::{
     AwaitedReport, Balance, Delivery, LookedUp, LookupQuery, OptOutScope, Resemblance,
     VendorOptOut, VendorReport,
 };
-use crate::net::client::ClientSettings;
 use crate::settings::reader::Section;
 use crate::settings::secret::{Secret, Secrets};
 
@@ -143,11 +142,7 @@ pub(crate) trait Adapter: SameSettings + Debug + Send + Sync {
     }
 
     /// Builds the client. Opens no connection.
-    fn build(
-        &self,
-        destination: &DestinationSettings,
-        client: &ClientSettings,
-    ) -> Result<Arc<dyn Queries>, String>;
+    fn build(&self, destination: &DestinationSettings) -> Result<Arc<dyn Queries>, String>;
 
     /// Whether the code of an [`Outcome::Rejected`](crate::model::message::Outcome::Rejected) means
     /// that the recipient has opted out.

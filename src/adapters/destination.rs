@@ -14,6 +14,7 @@ use crate::adapters::contract::Adapter;
 use crate::adapters::http::presets::PRESETS;
 use crate::adapters::http::{self, HttpSettings};
 use crate::model::recipient::Region;
+use crate::net::client::ClientSettings;
 use crate::net::client::date::server_of;
 use crate::net::sandbox_mark;
 use crate::settings::content::ContentSettings;
@@ -257,6 +258,17 @@ impl DestinationSettings {
         let urls = others.iter().chain([&self.url]);
         urls.filter_map(|url| server_of(http::origin(url)))
             .collect()
+    }
+
+    pub(super) fn client_settings(&self) -> ClientSettings {
+        ClientSettings {
+            timeout: self.timeout,
+            connect_timeout: self.connect_timeout,
+            keep_alive: self.keep_alive,
+            idle_max: self.threads,
+            ca_file: self.ca_file.clone(),
+            proxy: proxy::with_password(self.proxy.as_deref(), self.proxy_password.as_ref()),
+        }
     }
 
     /// The file that `client_cert` names.

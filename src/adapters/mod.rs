@@ -56,9 +56,8 @@ pub(crate) use self::report_settings::Reports;
 use crate::base::text::euckr;
 use crate::model::message::{Message, NotSentKind, NotSentProof, Outcome, Reply, Sending, Timing};
 use crate::model::reason::ReasonCode;
-use crate::net::client::{self, Answer, Exchange};
+use crate::net::client::{Answer, Exchange};
 use crate::net::pace;
-use crate::settings::proxy;
 
 /// What a probe says if the vendor has accepted credentials that cannot reach a phone.
 pub(crate) const TEST_CREDENTIALS: &str = "the vendor accepted test credentials, which cannot send real messages or read reports, messages or the balance";
@@ -169,15 +168,7 @@ pub struct NoReports {
 /// Builds the adapter of a destination. Opens no connection. Fails if the CA file or the proxy
 /// cannot be used.
 pub(crate) fn build(settings: &DestinationSettings) -> Result<Arc<dyn contract::Queries>, String> {
-    let client = client::ClientSettings {
-        timeout: settings.timeout,
-        connect_timeout: settings.connect_timeout,
-        keep_alive: settings.keep_alive,
-        idle_max: settings.threads,
-        ca_file: settings.ca_file.clone(),
-        proxy: proxy::with_password(settings.proxy.as_deref(), settings.proxy_password.as_ref()),
-    };
-    settings.adapter().build(settings, &client)
+    settings.adapter().build(settings)
 }
 
 /// The response to a query, if a complete one has arrived.

@@ -51,9 +51,9 @@ impl BizPpurio {
     pub(crate) fn new(
         destination: &DestinationSettings,
         settings: &BizPpurioSettings,
-        client: &ClientSettings,
     ) -> Result<Self, String> {
         let base = destination.url.trim_end_matches('/');
+        let client = destination.client_settings();
         let report_client = ClientSettings {
             idle_max: 1,
             ..client.clone()
@@ -63,7 +63,7 @@ impl BizPpurio {
             token_url: format!("{base}/v1/token"),
             message_url: format!("{base}/v3/message"),
             settings: settings.clone(),
-            client: Client::new(client)?
+            client: Client::new(&client)?
                 .for_adapter()
                 .with_lookup_retry(destination.default_connect_timeout),
             results: Client::new(&report_client)?

@@ -17,7 +17,6 @@ use crate::model::content::Limits;
 use crate::model::message::Message;
 use crate::model::recipient::{self, frozen};
 use crate::model::reports::Delivery;
-use crate::net::client::ClientSettings;
 use crate::settings::reader::Section;
 use crate::settings::secret::{Secret, Secrets};
 use crate::settings::values::{text, unless_empty};
@@ -146,12 +145,8 @@ impl Adapter for BizPpurioSettings {
         })
     }
 
-    fn build(
-        &self,
-        destination: &DestinationSettings,
-        client: &ClientSettings,
-    ) -> Result<Arc<dyn Queries>, String> {
-        Ok(Arc::new(BizPpurio::new(destination, self, client)?))
+    fn build(&self, destination: &DestinationSettings) -> Result<Arc<dyn Queries>, String> {
+        Ok(Arc::new(BizPpurio::new(destination, self)?))
     }
 
     fn delivery_of_code(&self, code: &str) -> Option<Delivery> {

@@ -55,7 +55,7 @@ use crate::model::message::{Message, MessageId, NotSentKind, Outcome, Reply, Sen
 use crate::model::reason::{Reason, ReasonCode};
 use crate::model::recipient::Region;
 use crate::model::transcript::Transcript;
-use crate::net::client::{Answer, Client, ClientSettings, Demand, Exchange, NO_REQUEST};
+use crate::net::client::{Answer, Client, Demand, Exchange, NO_REQUEST};
 use crate::settings::secret::Secret;
 
 /// The id that a probe looks up. It has the form of a generated message id, so that a receiver's
@@ -82,11 +82,11 @@ impl Http {
     pub(crate) fn new(
         destination: &DestinationSettings,
         settings: &HttpSettings,
-        client: &ClientSettings,
     ) -> Result<Self, String> {
+        let certificate = settings.loaded_certificate().cloned();
         Ok(Self {
             name: destination.name.clone(),
-            client: Client::with_certificate(client, settings.loaded_certificate().cloned())?
+            client: Client::with_certificate(&destination.client_settings(), certificate)?
                 .for_adapter()
                 .with_lookup_retry(destination.default_connect_timeout),
             url: destination.url.clone(),

@@ -17,7 +17,6 @@ use crate::base::clock;
 use crate::model::content::Limits;
 use crate::model::message::Message;
 use crate::model::reports::LookupQuery;
-use crate::net::client::ClientSettings;
 use crate::settings::secret::Secret;
 
 pub(crate) const TYPE: AdapterType = AdapterType {
@@ -153,12 +152,8 @@ impl Adapter for HttpSettings {
         webhook.receive(request)
     }
 
-    fn build(
-        &self,
-        destination: &DestinationSettings,
-        client: &ClientSettings,
-    ) -> Result<Arc<dyn Queries>, String> {
-        Ok(Arc::new(Http::new(destination, self, client)?))
+    fn build(&self, destination: &DestinationSettings) -> Result<Arc<dyn Queries>, String> {
+        Ok(Arc::new(Http::new(destination, self)?))
     }
 }
 

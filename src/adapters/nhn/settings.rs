@@ -12,7 +12,6 @@ use crate::adapters::rest::{Api, keys};
 use crate::adapters::{Capabilities, DestinationSettings, Fit, NeutralChannels, Reports, Unfit};
 use crate::model::message::Message;
 use crate::model::reports::OptOutScope;
-use crate::net::client::ClientSettings;
 use crate::settings::reader::Section;
 use crate::settings::secret::{Secret, Secrets};
 
@@ -148,13 +147,9 @@ impl Adapter for NhnSettings {
         encode::request(self, message).map(|_| Fit::default())
     }
 
-    fn build(
-        &self,
-        destination: &DestinationSettings,
-        client: &ClientSettings,
-    ) -> Result<Arc<dyn Queries>, String> {
+    fn build(&self, destination: &DestinationSettings) -> Result<Arc<dyn Queries>, String> {
         Ok(Arc::new(Nhn {
-            api: Api::new(destination, client)?,
+            api: Api::new(destination)?,
             settings: self.clone(),
         }))
     }

@@ -12,7 +12,7 @@ use crate::adapters::{
 };
 use crate::model::message::{Outcome, Reply};
 use crate::model::reason::{Reason, ReasonCode};
-use crate::net::client::{Answer, Client, ClientSettings, Exchange};
+use crate::net::client::{Answer, Client, Exchange};
 use crate::net::pace;
 
 /// Maximum size of a response: enough for a full page of long messages.
@@ -30,14 +30,11 @@ pub(crate) struct Api {
 
 impl Api {
     /// Builds a client that is not ready until a probe has verified the credentials.
-    pub(crate) fn new(
-        destination: &DestinationSettings,
-        client: &ClientSettings,
-    ) -> Result<Self, String> {
+    pub(crate) fn new(destination: &DestinationSettings) -> Result<Self, String> {
         let link = Link::default();
         link.set_suspect(true);
         Ok(Self {
-            client: Client::new(client)?
+            client: Client::new(&destination.client_settings())?
                 .for_adapter()
                 .with_lookup_retry(destination.default_connect_timeout)
                 .with_answers_up_to(ANSWER_BYTES_MAX),

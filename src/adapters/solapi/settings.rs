@@ -14,7 +14,6 @@ use crate::adapters::{
 };
 use crate::model::message::Message;
 use crate::model::reports::{Delivery, OptOutScope};
-use crate::net::client::ClientSettings;
 use crate::settings::reader::Section;
 use crate::settings::secret::{Secret, Secrets};
 
@@ -95,13 +94,9 @@ impl Adapter for SolapiSettings {
         encode::body(self, message).map(|_| Fit::default())
     }
 
-    fn build(
-        &self,
-        destination: &DestinationSettings,
-        client: &ClientSettings,
-    ) -> Result<Arc<dyn Queries>, String> {
+    fn build(&self, destination: &DestinationSettings) -> Result<Arc<dyn Queries>, String> {
         Ok(Arc::new(Solapi {
-            api: Api::new(destination, client)?,
+            api: Api::new(destination)?,
             settings: self.clone(),
             reads: destination.rate.map(|_| Default::default()),
         }))

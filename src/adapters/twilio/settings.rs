@@ -15,7 +15,6 @@ use crate::adapters::{Capabilities, DestinationSettings, Fit, FollowUp, NeutralC
 use crate::model::content::Limits;
 use crate::model::message::Message;
 use crate::model::reports::OptOutScope;
-use crate::net::client::ClientSettings;
 use crate::settings::reader::Section;
 use crate::settings::secret::{Secret, Secrets};
 use crate::settings::values::{duration, text, url};
@@ -151,13 +150,9 @@ impl Adapter for TwilioSettings {
         None
     }
 
-    fn build(
-        &self,
-        destination: &DestinationSettings,
-        client: &ClientSettings,
-    ) -> Result<Arc<dyn Queries>, String> {
+    fn build(&self, destination: &DestinationSettings) -> Result<Arc<dyn Queries>, String> {
         Ok(Arc::new(Twilio {
-            api: Api::new(destination, client)?.verified(),
+            api: Api::new(destination)?.verified(),
             settings: self.clone(),
         }))
     }
