@@ -6,7 +6,7 @@ use std::borrow::Cow;
 use super::auth::Request;
 use super::headers::Source;
 use super::session::token_lost;
-use super::template::{Attempt, Escaping, General, RenderError, Template, Variables};
+use super::template::{Attempt, General, RenderError, Target, Template, Variables};
 use super::{HttpSettings, charset};
 use crate::adapters::{DestinationSettings, Prepared, Unfit, not_sent};
 use crate::base::{clock, json};
@@ -325,7 +325,7 @@ pub(super) fn borrowed<'a>(headers: &'a [Header<'_>]) -> Vec<(&'a str, &'a str)>
 }
 
 fn untouched_payload(settings: &HttpSettings, message: &Message) -> Result<String, Unfit> {
-    if Escaping::of(&settings.content_type) == Escaping::Json {
+    if Target::body(&settings.content_type) == Target::Json {
         serde_json::from_str::<serde::de::IgnoredAny>(&message.payload).map_err(|error| {
             Unfit::new(
                 ReasonCode::InvalidJson

@@ -9,7 +9,7 @@
 use std::ops::RangeInclusive;
 use std::sync::LazyLock;
 
-use super::{Escaping, Template};
+use super::{Target, Template};
 
 static ESCAPED: LazyLock<Vec<RangeInclusive<u32>>> = LazyLock::new(|| {
     let number = |hex| u32::from_str_radix(hex, 16).expect("the file has hexadecimal numbers");
@@ -20,19 +20,25 @@ static ESCAPED: LazyLock<Vec<RangeInclusive<u32>>> = LazyLock::new(|| {
 });
 
 pub(in crate::adapters::http) fn of_body(body: Option<&Template>) -> String {
-    let Some(body) = body else {
-        return "None".to_owned();
-    };
-    let escaping = match body.target.escaping() {
-        Some(Escaping::Json) => "Json",
-        Some(Escaping::Form) => "Form",
-        Some(Escaping::Markup) => "Markup",
-        Some(Escaping::Plain) | None => "Plain",
-    };
-    format!("Some({escaping} Some({}))", quoted(&body.source))
+    match body {
+        Some(body) => format!("Some({})", of_template(body)),
+        None => "None".to_owned(),
+    }
 }
 
-pub(super) fn quoted(text: &str) -> String {
+pub(super) fn of_template(template: &Template) -> String {
+    let source = quoted(&template.source);
+    match template.target {
+        Target::Json => format!("Json Some({source})"),
+        Target::Form => format!("Form Some({source})"),
+        Target::Xml | Target::Html => format!("Markup Some({source})"),
+        Target::Multipart | Target::Plain => format!("Plain Some({source})"),
+        Target::Url => format!("Url {source}"),
+        Target::Header => format!("Header {source}"),
+    }
+}
+
+fn quoted(text: &str) -> String {
     let is_escaped = |code: u32| {
         let at = ESCAPED.partition_point(|range| *range.end() < code);
         ESCAPED.get(at).is_some_and(|range| range.contains(&code))

@@ -40,8 +40,7 @@ use minijinja::{
 };
 use percent_encoding::utf8_percent_encode;
 
-pub(crate) use self::escaping::Target;
-pub(crate) use self::escaping::{ENCODED, Escaping};
+pub(crate) use self::escaping::{ENCODED, Target};
 use self::filters::Setup;
 use self::marks::{Kind, MARKS};
 use self::multipart::Parts;
@@ -117,11 +116,7 @@ impl PartialEq for Template {
 // Part of a destination's stored profile, which should not depend on the compiler.
 impl fmt::Debug for Template {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let source = identity::quoted(&self.source);
-        match self.target.escaping() {
-            Some(escaping) => write!(f, "{escaping:?} Some({source})"),
-            None => write!(f, "{:?} {source}", self.target),
-        }
+        f.write_str(&identity::of_template(self))
     }
 }
 

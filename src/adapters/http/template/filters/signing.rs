@@ -67,7 +67,17 @@ pub(super) fn base64(setup: Setup) -> impl Fn(&State, Value) -> Result<String, E
 }
 
 pub(super) fn from_base64(setup: Setup) -> impl Fn(&State, Value) -> Result<Value, Error> {
-    move |state, text| decoded(state, bytes(&text, setup.target)?)
+    move |state, value| {
+        let data = bytes(&value, setup.target)?;
+        let text = String::from_utf8_lossy(&data);
+        let decoded = decode_base64(&data).filter(|_| placeholder_in(state, &text).is_none());
+
+        match decoded {
+            Some(decoded) => Ok(Value::from_bytes(decoded)),
+            None if stand_ins::may_be_in(state, &text) => Ok(Value::from_bytes(data)),
+            None => Err(BadInput::NotBase64.into()),
+        }
+    }
 }
 
 /// Bytes as they are, or the UTF-8 of a text, a number or a boolean.
@@ -119,17 +129,6 @@ fn placeholder_in(state: &State, text: &str) -> Option<&'static str> {
         Some(DIGEST)
     } else {
         (uses_request && text.contains(TOKEN)).then_some(TOKEN)
-    }
-}
-
-fn decoded(state: &State, data: Vec<u8>) -> Result<Value, Error> {
-    let text = String::from_utf8_lossy(&data);
-    let decoded = decode_base64(&data).filter(|_| placeholder_in(state, &text).is_none());
-
-    match decoded {
-        Some(decoded) => Ok(Value::from_bytes(decoded)),
-        None if stand_ins::may_be_in(state, &text) => Ok(Value::from_bytes(data)),
-        None => Err(BadInput::NotBase64.into()),
     }
 }
 

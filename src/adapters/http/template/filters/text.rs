@@ -37,85 +37,69 @@ pub(super) fn format(
     setup: Setup,
 ) -> impl Fn(&mut State, Value, Rest<ValueOrKwargs>) -> Result<Value, Error> {
     move |state, pattern, arguments| {
-        formatted(state, &pattern, arguments.into_values(), setup.target)
-    }
-}
+        let target = setup.target;
+        let pattern = checked(&pattern, target)?;
+        let mut arguments = arguments.into_values();
+        let mut apply = |arguments: &[Value]| {
+            let all = Vec::from_iter([&pattern].into_iter().chain(arguments).cloned());
+            Value::from_function(filters::format).call(state, &all)
+        };
 
-fn formatted(
-    state: &mut State,
-    pattern: &Value,
-    mut arguments: Vec<Value>,
-    target: Target,
-) -> Result<Value, Error> {
-    let pattern = checked(pattern, target)?;
-    let mut apply = |arguments: &[Value]| {
-        let all = Vec::from_iter([&pattern].into_iter().chain(arguments).cloned());
-        Value::from_function(filters::format).call(state, &all)
-    };
+        // Only the fields that the pattern names are printed.
+        let text = pattern.to_string();
+        if let [fields] = &arguments[..]
+            && fields.kind() == ValueKind::Map
+            && text.contains("%(")
+        {
+            let mut named = Vec::new();
+            for name in fields.try_iter()? {
+                if text.contains(&format!("%({name})")) {
+                    named.push((name.clone(), as_text(&fields.get_item(&name)?, target)?));
+                }
+            }
+            return apply(&[Value::from_pairs(named)]);
+        }
 
-    // Only the fields that the pattern names are printed.
-    let text = pattern.to_string();
-    if let [fields] = &arguments[..]
-        && fields.kind() == ValueKind::Map
-        && text.contains("%(")
-    {
-        let mut named = Vec::new();
-        for name in fields.try_iter()? {
-            if text.contains(&format!("%({name})")) {
-                named.push((name.clone(), as_text(&fields.get_item(&name)?, target)?));
+        for index in 0..arguments.len() {
+            let converted = as_text(&arguments[index], target)?;
+            let original = std::mem::replace(&mut arguments[index], converted);
+            // `%d` takes a boolean as 0 or 1, but refuses a text.
+            if original.kind() == ValueKind::Bool && apply(&arguments).is_err() {
+                arguments[index] = original;
             }
         }
-        return apply(&[Value::from_pairs(named)]);
+        apply(&arguments)
     }
-
-    for index in 0..arguments.len() {
-        let converted = as_text(&arguments[index], target)?;
-        let original = std::mem::replace(&mut arguments[index], converted);
-        // `%d` takes a boolean as 0 or 1, but refuses a text.
-        if original.kind() == ValueKind::Bool && apply(&arguments).is_err() {
-            arguments[index] = original;
-        }
-    }
-    apply(&arguments)
 }
 
 pub(super) fn join(
     setup: Setup,
 ) -> impl Fn(&mut State, Value, Option<Value>, Option<Value>, Kwargs) -> Result<Value, Error> {
-    move |state, items, separator, attribute, named| {
+    move |state, mut items, separator, attribute, named| {
         let separator = separator.or(named.get("d")?).unwrap_or_else(|| "".into());
         let attribute = attribute.or(named.get("attribute")?);
         named.assert_all_used()?;
-        joined(state, items, &separator, attribute, setup.target)
-    }
-}
 
-fn joined(
-    state: &mut State,
-    mut items: Value,
-    separator: &Value,
-    attribute: Option<Value>,
-    target: Target,
-) -> Result<Value, Error> {
-    if let Some(attribute) = attribute {
-        let named = Kwargs::from_iter([("attribute", attribute), ("default", "".into())]);
-        items = state.apply_filter("map", &[items, named.into()])?;
-    }
-    if items.kind() != ValueKind::Seq && items.kind() != ValueKind::Iterable {
-        items = checked(&items, target)?;
-    }
+        if let Some(attribute) = attribute {
+            let named = Kwargs::from_iter([("attribute", attribute), ("default", "".into())]);
+            items = state.apply_filter("map", &[items, named.into()])?;
+        }
+        if items.kind() != ValueKind::Seq && items.kind() != ValueKind::Iterable {
+            items = checked(&items, setup.target)?;
+        }
 
-    let mut parts = Vec::new();
-    for item in items.try_iter()? {
-        if item.is_undefined() || item.is_none() {
-            return Err(BadInput::Absent.into());
+        let mut parts = Vec::new();
+        for item in items.try_iter()? {
+            if item.is_undefined() || item.is_none() {
+                return Err(BadInput::Absent.into());
+            }
+            if !parts.is_empty() && separator.as_str() != Some("") {
+                parts.push(separator.clone());
+            }
+            parts.push(item);
         }
-        if !parts.is_empty() && separator.as_str() != Some("") {
-            parts.push(separator.clone());
-        }
-        parts.push(item);
+        concat(state, &parts, setup.target)
     }
-    concat(state, &parts, target)
 }
 
 pub(super) fn split(state: &mut State, arguments: Rest<ValueOrKwargs>) -> Result<Value, Error> {
