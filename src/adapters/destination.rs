@@ -1,13 +1,11 @@
 //! The settings of a `[[destination]]`.
 
 use std::any::Any;
-use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
 use toml::de::DeValue;
-use ureq::http::Uri;
 
 use super::{Capabilities, destination_type};
 use crate::adapters::contract::Adapter;
@@ -23,7 +21,7 @@ use crate::settings::reader::Section;
 use crate::settings::secret::{Secret, Secrets};
 use crate::settings::sections::AgentSettings;
 use crate::settings::values::{
-    Rate, duration, path, rate, safe_url, text, unless_empty, whole, yes_or_no,
+    Rate, duration, is_loopback, path, rate, safe_url, text_if, unless_empty, whole, yes_or_no,
 };
 
 /// `[[destination]]`
@@ -121,7 +119,7 @@ impl DestinationSettings {
         let name = section.required(
             "name",
             "\"gateway\"",
-            text("1 to 40 characters from a-z, 0-9, _ and -", name),
+            text_if("1 to 40 characters from a-z, 0-9, _ and -", is_name),
         );
         let url = match kind.map(|kind| kind.default_url) {
             None => section.optional("url", "", address).unwrap_or_default(),
@@ -148,12 +146,7 @@ impl DestinationSettings {
                 "must not be longer than timeout, which covers the whole request",
             );
         }
-        if !name.is_empty() && names.contains(&name) {
-            section.problem(
-                "name",
-                format!("is {name:?}, which another destination already uses"),
-            );
-        }
+        section.check_name_is_free("destination", &name, names);
 
         let Some((kind, adapter)) = kind.zip(adapter) else {
             return (name, None);
@@ -229,14 +222,7 @@ impl DestinationSettings {
     }
 
     pub(crate) fn is_on_loopback(&self) -> bool {
-        let Ok(uri) = self.origin().parse::<Uri>() else {
-            return false;
-        };
-        let host = uri.host().unwrap_or_default().trim_matches(['[', ']']);
-        host == "localhost"
-            || host
-                .parse::<IpAddr>()
-                .is_ok_and(|address| address.is_loopback())
+        self.origin().parse().is_ok_and(|uri| is_loopback(&uri))
     }
 
     /// Whether the vendor is known to be Korean, as those of all presets are.
@@ -316,8 +302,8 @@ fn as_http(adapter: &dyn Adapter) -> Option<&HttpSettings> {
 }
 
 /// Validates a destination's name.
-fn name(text: &str) -> Option<String> {
+fn is_name(text: &str) -> bool {
     let fits =
         |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || b"_-".contains(&byte);
-    ((1..=40).contains(&text.len()) && text.bytes().all(fits)).then(|| text.to_owned())
+    (1..=40).contains(&text.len()) && text.bytes().all(fits)
 }

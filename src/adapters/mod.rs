@@ -43,9 +43,12 @@ mod solapi;
 pub(crate) mod token;
 mod twilio;
 
+use std::fmt::Display;
 use std::sync::Arc;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
 use serde_json::Value;
 
 use self::bizppurio::Sized;
@@ -53,6 +56,7 @@ pub(crate) use self::capabilities::{Capabilities, FollowUp, Idempotency, Neutral
 pub use self::destination::DestinationSettings;
 pub(crate) use self::nhn::falls_back_after;
 pub(crate) use self::report_settings::Reports;
+use crate::base::json;
 use crate::base::text::euckr;
 use crate::model::message::{Message, NotSentKind, NotSentProof, Outcome, Reply, Sending, Timing};
 use crate::model::reason::ReasonCode;
@@ -107,17 +111,36 @@ impl Unfit {
         }
     }
 
-    fn payload(detail: impl std::fmt::Display) -> Self {
+    fn payload(detail: impl Display) -> Self {
         Self::new(ReasonCode::InvalidPayload.with(detail))
     }
 
-    fn missing_field(detail: impl std::fmt::Display) -> Self {
+    fn missing_field(detail: impl Display) -> Self {
         Self::new(ReasonCode::MissingField.with(detail))
     }
 
     fn recipient(detail: String) -> Self {
         Self::new(ReasonCode::InvalidRecipient.with(detail))
     }
+
+    fn not_json(error: serde_json::Error) -> Self {
+        let place = json::place(&error);
+        Self::new(ReasonCode::InvalidJson.with(format_args!("payload is not JSON: {place}")))
+    }
+}
+
+/// Refuses a part of a message that is longer than `allowed`.
+fn check_length(
+    what: impl Display,
+    length: usize,
+    unit: &str,
+    allowed: usize,
+) -> Result<(), Unfit> {
+    if length > allowed {
+        let detail = format!("{what} has {length} {unit}; the limit is {allowed}");
+        return Err(Unfit::new(ReasonCode::TooLong.with(detail)));
+    }
+    Ok(())
 }
 
 /// The adapter of a destination.
@@ -162,7 +185,7 @@ pub struct NoReports {
     /// The explanation for operators. It contains no secret.
     pub reason: String,
     /// The backoff that the vendor requested.
-    pub wait: Option<std::time::Duration>,
+    pub wait: Option<Duration>,
 }
 
 /// Builds the adapter of a destination. Opens no connection. Fails if the CA file or the proxy
@@ -219,18 +242,11 @@ fn reply(exchange: Exchange, timing: Timing, read: impl FnOnce(&Answer) -> Outco
         Exchange::Answered(answer) => {
             let outcome = read(&answer);
             let pause = match &outcome {
-                Outcome::NotSent {
-                    kind:
-                        NotSentKind::Throttled {
-                            wait: Some(wait), ..
-                        },
-                    ..
-                } => Some(*wait),
                 // Here `Retry-After` says when to ask for the result of this one message.
                 Outcome::Accepted { .. } if (200..300).contains(&answer.status) => {
                     pace::quota_pause(&answer)
                 }
-                _ => pace::pause(&answer),
+                _ => throttled_wait(&outcome).or_else(|| pace::pause(&answer)),
             };
             Reply {
                 outcome,
@@ -263,6 +279,22 @@ fn is_denial(outcome: &Outcome) -> bool {
             ..
         }
     )
+}
+
+/// The wait that a rate-limited request was told to keep.
+fn throttled_wait(outcome: &Outcome) -> Option<Duration> {
+    match outcome {
+        Outcome::NotSent {
+            kind: NotSentKind::Throttled { wait, .. },
+            ..
+        } => *wait,
+        _ => None,
+    }
+}
+
+/// The value of `Authorization` for a user and a password.
+fn basic_auth(user: &str, password: &str) -> String {
+    format!("Basic {}", STANDARD.encode(format!("{user}:{password}")))
 }
 
 /// Reads a vendor's code or id: a short string or number without control characters.

@@ -10,7 +10,7 @@ use std::sync::{
 use std::time::{Duration, Instant};
 
 use super::not_sent;
-use crate::model::message::{NotSentKind, Reply};
+use crate::model::message::{NotSentKind, Outcome, Reply};
 use crate::model::reason::ReasonCode;
 use crate::settings::secret::Secret;
 
@@ -53,9 +53,7 @@ pub(super) struct Suspended<'a> {
 impl Tokens {
     /// Whether there is a token that is not yet due for renewal.
     pub(crate) fn is_fresh(&self) -> bool {
-        self.held()
-            .as_ref()
-            .is_some_and(|(_, renew_at)| Instant::now() < *renew_at)
+        self.time_left().is_some_and(|left| !left.is_zero())
     }
 
     /// How long the token stays fresh, if there is one.
@@ -170,6 +168,14 @@ pub(super) fn overtaken_by_login() -> Reply {
     let reason = ReasonCode::AccessDenied.with("the access token is being renewed");
     let kind = NotSentKind::throttled(Some(Duration::ZERO));
     Reply::without_answer(not_sent(kind, None, reason))
+}
+
+/// The reason in the outcome of a failed login.
+pub(super) fn login_failure(outcome: Outcome) -> String {
+    match outcome {
+        Outcome::NotSent { reason, .. } | Outcome::Unknown { reason, .. } => reason,
+        _ => ReasonCode::AccessDenied.with("login failed"),
+    }
 }
 
 /// Whether a response with this status and without a token is a refusal of the login, rather than an

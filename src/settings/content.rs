@@ -93,13 +93,8 @@ pub(crate) fn templates(root: &Section<'_>) -> Vec<Template> {
     let mut templates: Vec<Template> = Vec::new();
     for section in root.tables("template") {
         let template = template(&section);
-        let name = &template.name;
-        if !name.is_empty() && templates.iter().any(|other| other.name == *name) {
-            section.problem(
-                "name",
-                format!("is {:?}, which another template already uses", name),
-            );
-        }
+        let taken = templates.iter().map(|other| &other.name);
+        section.check_name_is_free("template", &template.name, taken);
         templates.push(template);
     }
     templates
@@ -153,16 +148,9 @@ fn template(section: &Section<'_>) -> Template {
 }
 
 fn brand(section: &Section<'_>, default_text: Option<&str>) -> Brand {
-    if default_text.is_none() && !section.has("text") {
-        section.missing(
-            "text",
-            "is missing; for example: brand.text = \"#{name}, your coupon has arrived.\"",
-        );
-    }
-
-    let own_text = section.optional("text", "the value of text", with_placeholders);
+    let advice = "for example: brand.text = \"#{name}, your coupon has arrived.\"";
     let brand = Brand {
-        text: own_text.unwrap_or_else(|| default_text.unwrap_or_default().to_owned()),
+        text: kakao_text(section, default_text, advice),
         template: section.get("template", "''", unless_empty(word)),
         buttons: section.get("buttons", "[]", list(part(Button::parse))),
         audience: section.get(
@@ -188,17 +176,10 @@ fn brand(section: &Section<'_>, default_text: Option<&str>) -> Brand {
 }
 
 fn alimtalk(section: &Section<'_>, default_text: Option<&str>) -> Alimtalk {
-    if default_text.is_none() && !section.has("text") {
-        section.missing(
-            "text",
-            "is missing; write the text that is registered with Kakao",
-        );
-    }
-
-    let own_text = section.optional("text", "the value of text", with_placeholders);
+    let advice = "write the text that is registered with Kakao";
     let alimtalk = Alimtalk {
+        text: kakao_text(section, default_text, advice),
         template: section.required("template", "\"order_1\"", word),
-        text: own_text.unwrap_or_else(|| default_text.unwrap_or_default().to_owned()),
         buttons: section.get("buttons", "[]", list(part(Button::parse))),
         quick_replies: section.get("quick_replies", "[]", list(part(Button::parse))),
         title: section.get("title", "''", unless_empty(with_placeholders)),
@@ -219,6 +200,16 @@ fn alimtalk(section: &Section<'_>, default_text: Option<&str>) -> Alimtalk {
         );
     }
     alimtalk
+}
+
+/// The text of a Kakao message, which defaults to that of its template.
+fn kakao_text(section: &Section<'_>, default_text: Option<&str>, advice: &str) -> String {
+    if default_text.is_none() && !section.has("text") {
+        section.missing("text", format!("is missing; {advice}"));
+    }
+
+    let own_text = section.optional("text", "the value of text", with_placeholders);
+    own_text.unwrap_or_else(|| default_text.unwrap_or_default().to_owned())
 }
 
 /// Parses a table of texts, which is read like the same part of a payload.

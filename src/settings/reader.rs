@@ -357,6 +357,21 @@ impl<'a> Section<'a> {
         }
     }
 
+    /// Refuses the key `name` if an earlier section of this `kind` has the same one.
+    pub(crate) fn check_name_is_free<'n>(
+        &self,
+        kind: &str,
+        name: &str,
+        taken: impl IntoIterator<Item = &'n String>,
+    ) {
+        if !name.is_empty() && taken.into_iter().any(|other| other == name) {
+            self.problem(
+                "name",
+                format!("is {name:?}, which another {kind} already uses"),
+            );
+        }
+    }
+
     /// Whether the value is `"off"` instead of a table.
     pub(crate) fn is_off(&self, key: &'static str) -> bool {
         self.value(key)

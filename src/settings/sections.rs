@@ -14,7 +14,8 @@ use super::public_url::PublicUrl;
 use super::reader::Section;
 use super::secret::{Secret, Secrets};
 use super::values::{
-    duration, list, path, size, text, time_of_day, unless_empty, url, whole, yes_or_no, zone,
+    duration, list, path, size, text, text_if, time_of_day, unless_empty, url, whole, yes_or_no,
+    zone,
 };
 use crate::base::clock::zone_named;
 use crate::base::text::language::Language;
@@ -225,9 +226,9 @@ impl SourceSettings {
                 .map(str::to_owned)
                 .ok_or_else(|| NOT_A_URL.to_owned())
         };
-        let name = text(
+        let name = text_if(
             "up to 40 letters, digits, - and _, and not \"outbox\"",
-            |text| Self::can_be_called(text).then(|| text.to_owned()),
+            Self::can_be_called,
         );
 
         let source = Self {
@@ -248,15 +249,11 @@ impl SourceSettings {
             section.problem("url", problem);
         }
 
-        if above
-            .iter()
-            .any(|other| other.name == source.name && !other.name.is_empty())
-        {
-            section.problem(
-                "name",
-                format!("is {:?}, which another source already uses", source.name),
-            );
-        }
+        section.check_name_is_free(
+            "source",
+            &source.name,
+            above.iter().map(|other| &other.name),
+        );
 
         source
     }
@@ -466,7 +463,5 @@ impl RetentionSettings {
 }
 
 pub(crate) fn some_text(value: &DeValue<'_>) -> Result<String, String> {
-    text("a non-empty quoted string", |text| {
-        (!text.is_empty()).then(|| text.to_owned())
-    })(value)
+    text_if("a non-empty quoted string", |text| !text.is_empty())(value)
 }

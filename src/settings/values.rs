@@ -1,5 +1,6 @@
 //! Parsers for setting values. Each converts one TOML value, or says what was expected.
 
+use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -68,6 +69,16 @@ pub(crate) fn text<T>(
             .and_then(&parse)
             .ok_or_else(|| wrong(value, expected))
     }
+}
+
+/// Like [`text`], for a string that is kept as it is.
+pub(crate) fn text_if(
+    expected: &str,
+    is_valid: impl Fn(&str) -> bool,
+) -> impl Fn(&DeValue<'_>) -> Result<String, String> {
+    text(expected, move |text| {
+        is_valid(text).then(|| text.to_owned())
+    })
 }
 
 /// Makes a parser optional: `""` means that the key is not set.
@@ -244,17 +255,17 @@ pub(crate) fn url(text: &str) -> Result<Uri, String> {
     Ok(uri)
 }
 
+pub(crate) fn is_loopback(uri: &Uri) -> bool {
+    let host = uri.host().unwrap_or_default().trim_matches(['[', ']']);
+    host == "localhost" || host.parse().is_ok_and(|ip: IpAddr| ip.is_loopback())
+}
+
 /// Like `url`, but allows plain HTTP only to loopback or with `insecure_http`.
 pub(crate) fn safe_url(insecure_http: bool) -> impl Fn(&DeValue<'_>) -> Result<Uri, String> {
     move |value| {
         let uri = url(value.as_str().unwrap_or_default())?;
         let host = uri.host().unwrap_or_default().trim_matches(['[', ']']);
-        let is_here = host == "localhost"
-            || host
-                .parse::<std::net::IpAddr>()
-                .is_ok_and(|address| address.is_loopback());
-
-        if uri.scheme_str() == Some("http") && !is_here && !insecure_http {
+        if uri.scheme_str() == Some("http") && !is_loopback(&uri) && !insecure_http {
             return Err(format!(
                 "uses unencrypted http to {host}; use https, or set \
                  insecure_http = true"

@@ -3,8 +3,8 @@
 
 use serde_json::{Map, Value};
 
-use super::encode::{text, too_long};
-use crate::adapters::{Unfit, euckr};
+use super::encode::text;
+use crate::adapters::{Unfit, check_length, euckr};
 use crate::model::reason::ReasonCode;
 
 /// The maximum length of a text: bytes for SMS and LMS, characters for Alimtalk.
@@ -245,11 +245,7 @@ fn check_chars(
     chars_max: usize,
 ) -> Result<(), Unfit> {
     let chars = text(part, key)?.map_or(0, |text| text.chars().count());
-    if chars > chars_max {
-        let what = format!("{kind} {key}");
-        return Err(too_long(&what, chars, "characters", chars_max));
-    }
-    Ok(())
+    check_length(format_args!("{kind} {key}"), chars, "characters", chars_max)
 }
 
 /// Checks a text's length as the network counts it. A domestic text must also be encodable.
@@ -266,11 +262,10 @@ fn check_bytes(what: &str, text: &str, bytes_max: usize, abroad: bool) -> Result
         }
         measured.bytes
     };
-    if bytes <= bytes_max {
+    let Err(mut unfit) = check_length(what, bytes, "bytes", bytes_max) else {
         return Ok(());
-    }
+    };
 
-    let mut unfit = too_long(what, bytes, "bytes", bytes_max);
     if bytes_max == limits(abroad).sms && bytes <= limits(abroad).lms {
         unfit.reason.push_str(&format!(
             "; write \"lms\" instead of \"sms\" for up to {}",

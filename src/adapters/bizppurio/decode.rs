@@ -14,31 +14,15 @@ use crate::model::reason::ReasonCode;
 use crate::net::client::Answer;
 use crate::net::pace;
 
-/// A classified response.
-pub(crate) struct Decoded {
-    pub outcome: Outcome,
-    /// Whether the vendor refused the access token, which must then be renewed.
-    pub token_invalid: bool,
-}
-
-impl From<Outcome> for Decoded {
-    fn from(outcome: Outcome) -> Self {
-        Self {
-            outcome,
-            token_invalid: false,
-        }
-    }
-}
-
 /// Classifies the response to the message whose id is `reference`.
-pub(crate) fn message(answer: &Answer, reference: &str) -> Decoded {
+pub(crate) fn message(answer: &Answer, reference: &str) -> Outcome {
     if let Some(outcome) = redirected(answer) {
-        return outcome.into();
+        return outcome;
     }
 
     match answer.json() {
         Some(json) => with_body(answer, &json, reference),
-        None => without_code(answer, None, "the response is truncated or is not JSON").into(),
+        None => without_code(answer, None, "the response is truncated or is not JSON"),
     }
 }
 
@@ -51,19 +35,19 @@ pub(crate) fn code(json: &Value) -> Option<u16> {
     }
 }
 
-fn with_body(answer: &Answer, json: &Value, reference: &str) -> Decoded {
+fn with_body(answer: &Answer, json: &Value, reference: &str) -> Outcome {
     let code = code(json);
     if !refkey_matches(json, reference) {
-        return unknown(answer, code, "the response refers to a different message").into();
+        return unknown(answer, code, "the response refers to a different message");
     }
     let Some(code) = code else {
-        return without_code(answer, None, "no code in the response").into();
+        return without_code(answer, None, "no code in the response");
     };
     let Some(row) = look_up(code) else {
-        return without_code(answer, Some(code), "unrecognised code").into();
+        return without_code(answer, Some(code), "unrecognised code");
     };
 
-    let outcome = match row.class {
+    match row.class {
         Class::Accepted if (200..300).contains(&answer.status) => Outcome::Accepted {
             code: code.to_string(),
             vendor_ref: json.get("messagekey").and_then(short_text),
@@ -85,12 +69,16 @@ fn with_body(answer: &Answer, json: &Value, reference: &str) -> Decoded {
             row,
         ),
         Class::Unknown => unknown(answer, Some(code), row.meaning),
-    };
-
-    Decoded {
-        outcome,
-        token_invalid: row.class == Class::TokenInvalid,
     }
+}
+
+/// Whether the vendor has refused the access token, which must then be renewed.
+pub(super) fn refuses_token(outcome: &Outcome) -> bool {
+    let Outcome::NotSent { code, .. } = outcome else {
+        return false;
+    };
+    let row = code.as_ref().and_then(|code| look_up(code.parse().ok()?));
+    row.is_some_and(|row| row.class == Class::TokenInvalid)
 }
 
 /// Whether the response can be about our message. `refkey` may be absent or empty: errors carry it
@@ -159,8 +147,8 @@ mod tests {
             framed,
             headers: Vec::new(),
         };
-        let decoded = message(&answer, REFERENCE);
-        let said = match decoded.outcome {
+        let outcome = message(&answer, REFERENCE);
+        let said = match outcome.clone() {
             Outcome::Accepted { vendor_ref, .. } => {
                 format!("accepted {}", vendor_ref.unwrap_or_default())
             }
@@ -168,7 +156,7 @@ mod tests {
             Outcome::NotSent { kind, .. } => format!("not sent {kind:?}"),
             Outcome::Unknown { .. } => "unknown".to_owned(),
         };
-        if decoded.token_invalid {
+        if refuses_token(&outcome) {
             format!("{said}, token invalid")
         } else {
             said

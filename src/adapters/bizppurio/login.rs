@@ -2,14 +2,12 @@
 
 use std::time::Duration;
 
-use base64::Engine;
-use base64::engine::general_purpose::STANDARD;
 use serde_json::Value;
 
 use super::codes::{self, Class};
-use super::{BizPpurio, decode};
+use super::{BizPpurio, decode, headers};
 use crate::adapters::token::{Issued, can_refuse_login};
-use crate::adapters::{not_sent, refusal_code};
+use crate::adapters::{basic_auth, not_sent, refusal_code, throttled_wait};
 use crate::model::message::{NotSentKind, Reply, Timing};
 use crate::model::reason::Reason;
 use crate::net::client::{Answer, Exchange};
@@ -28,18 +26,11 @@ const KST: jiff::tz::Offset = jiff::tz::Offset::constant(9);
 impl BizPpurio {
     /// Requests a new access token.
     pub(super) fn login(&self) -> Result<Issued, Box<Reply>> {
-        let credentials = format!(
-            "{}:{}",
-            self.settings.account,
-            self.settings.password.reveal()
-        );
-        let basic = format!("Basic {}", STANDARD.encode(credentials));
-        let headers = [
-            ("Authorization", basic.as_str()),
-            ("Content-Type", "application/json; charset=utf-8"),
-        ];
+        let basic = basic_auth(&self.settings.account, self.settings.password.reveal());
 
-        let (exchange, timing) = self.client.post_once(&self.token_url, &headers, b"");
+        let (exchange, timing) = self
+            .client
+            .post_once(&self.token_url, &headers(&basic), b"");
         let (status, reason) = match exchange {
             Exchange::Answered(answer) => {
                 let issued = read_login(&answer, timing);
@@ -96,12 +87,7 @@ fn read_login(answer: &Answer, timing: Timing) -> Result<Issued, Box<Reply>> {
     let code = row.map_or(answer.status, |row| row.code).to_string();
 
     let mut failed = login_failed(kind, Some(code), &why, Some(answer.status), timing);
-    failed.pause = match kind {
-        NotSentKind::Throttled {
-            wait: Some(wait), ..
-        } => Some(wait),
-        _ => pace::pause(answer),
-    };
+    failed.pause = throttled_wait(&failed.outcome).or_else(|| pace::pause(answer));
     Err(failed)
 }
 

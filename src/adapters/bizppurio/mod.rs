@@ -21,12 +21,12 @@ use std::time::Duration;
 use self::settings::BizPpurioSettings;
 pub(crate) use self::settings::TYPE;
 use super::link::Link;
-use super::token::{Tokens, overtaken_by_login};
-use super::{DestinationSettings, Prepared, Unfit, Vendor, is_denial, not_sent};
+use super::token::{Tokens, login_failure, overtaken_by_login};
+use super::{DestinationSettings, Prepared, Unfit, Vendor, is_denial, not_sent, rest};
 use crate::adapters::code_tables::CodeTable;
-use crate::model::message::{Message, NotSentKind, Outcome, Reply, Sending, Timing};
+use crate::model::message::{Message, NotSentKind, Reply, Sending, Timing};
 use crate::model::reason::ReasonCode;
-use crate::net::client::{Client, ClientSettings};
+use crate::net::client::{Client, ClientSettings, NO_REQUEST};
 
 /// Retry delay if another thread invalidated the token between `ready` and `send`.
 const TOKEN_LOST_WAIT: Duration = Duration::from_secs(1);
@@ -78,12 +78,7 @@ impl BizPpurio {
 
 impl Vendor for BizPpurio {
     fn prepare(&self, message: &Message) -> Result<Prepared, Unfit> {
-        let body = encode::body(&self.settings, message)?;
-        Ok(Prepared {
-            body,
-            headers: Vec::new(),
-            begin_before: None,
-        })
+        encode::body(&self.settings, message).map(rest::prepared)
     }
 
     fn ready(&self) -> Result<(), Box<Reply>> {
@@ -122,46 +117,40 @@ impl Vendor for BizPpurio {
         };
 
         let bearer = format!("Bearer {}", token.reveal());
-        let mut headers = vec![
-            ("Authorization", bearer.as_str()),
-            ("Content-Type", "application/json; charset=utf-8"),
-        ];
-        for (name, value) in &prepared.headers {
-            headers.push((name, value));
-        }
         let (exchange, timing) = self.client.post_before(
             prepared.begin_before,
             &self.message_url,
-            &headers,
+            &headers(&bearer),
             &prepared.body,
         );
 
         self.link.reply(exchange, timing, |answer| {
-            let decoded = decode::message(answer, message.message_id.as_str());
+            let outcome = decode::message(answer, message.message_id.as_str());
             self.client
-                .hear_destination(&self.message_url, answer, is_denial(&decoded.outcome));
-            if decoded.token_invalid {
+                .hear_destination(&self.message_url, answer, is_denial(&outcome));
+            if decode::refuses_token(&outcome) {
                 self.tokens.forget(&token);
             }
-            decoded.outcome
+            outcome
         })
     }
 
     fn probe(&self) -> Result<String, String> {
         let connected = self.client.connect_only(&self.token_url)?;
-        match self.ready() {
-            // The login was a request, so drop the "no request" suffix.
-            Ok(()) => Ok(format!(
-                "{}; login accepted",
-                connected.trim_end_matches(crate::net::client::NO_REQUEST)
-            )),
-            Err(reply) => match reply.outcome {
-                Outcome::NotSent { reason, .. } => Err(reason),
-                // `login` returns no other outcome.
-                _ => Err(ReasonCode::AccessDenied.with("login failed")),
-            },
-        }
+        self.ready().map_err(|reply| login_failure(reply.outcome))?;
+
+        // The login was a request, so drop the "no request" suffix.
+        let connected = connected.trim_end_matches(NO_REQUEST);
+        Ok(format!("{connected}; login accepted"))
     }
+}
+
+/// The headers of every request.
+fn headers(authorization: &str) -> [(&str, &str); 2] {
+    [
+        ("Authorization", authorization),
+        ("Content-Type", "application/json; charset=utf-8"),
+    ]
 }
 
 pub(super) fn code_tables() -> Vec<CodeTable> {

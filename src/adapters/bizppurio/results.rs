@@ -5,11 +5,11 @@
 use serde_json::{Value, json};
 
 use super::codes::{Class, look_up};
-use super::{BizPpurio, decode, reports};
+use super::{BizPpurio, decode, headers, reports};
 use crate::adapters::contract::{Page, Queries, TokenLogin};
 use crate::adapters::http::origin;
+use crate::adapters::token::login_failure;
 use crate::adapters::{NoReports, Vendor, answer_of};
-use crate::model::message::Outcome;
 use crate::model::reports::{AwaitedReport, VendorReport};
 use crate::net::client::Answer;
 use crate::net::pace;
@@ -86,10 +86,8 @@ impl Queries for BizPpurio {
 impl BizPpurio {
     /// Calls the report API, after a login if necessary. The codes in `harmless` count as success.
     fn result_call(&self, path: &str, body: &Value, harmless: &[u16]) -> Result<Value, NoReports> {
-        self.ready().map_err(|reply| match reply.outcome {
-            Outcome::NotSent { reason, .. } => refused(&reason, reply.pause),
-            _ => refused("login failed", reply.pause),
-        })?;
+        self.ready()
+            .map_err(|reply| refused(&login_failure(reply.outcome), reply.pause))?;
 
         let _in_flight = self.tokens.begin_query();
         let Some(token) = self.tokens.at_hand() else {
@@ -101,44 +99,37 @@ impl BizPpurio {
 
         let url = format!("{}{path}", self.token_url.trim_end_matches("/v1/token"));
         let bearer = format!("Bearer {}", token.reveal());
-        let headers = [
-            ("Authorization", bearer.as_str()),
-            ("Content-Type", "application/json; charset=utf-8"),
-        ];
-        let (exchange, _) = self
-            .results
-            .post_once(&url, &headers, body.to_string().as_bytes());
+        let (exchange, _) =
+            self.results
+                .post_once(&url, &headers(&bearer), body.to_string().as_bytes());
         let answer = answer_of(exchange)?;
 
-        let (json, token_invalid) = read(&answer);
+        let (json, class) = read(&answer, harmless);
         self.results
-            .hear_destination(&url, &answer, json.is_err() && is_denied(&answer));
-        if token_invalid {
+            .hear_destination(&url, &answer, class == Some(Class::Denied));
+        if class == Some(Class::TokenInvalid) {
             self.tokens.forget(&token);
         }
-        json.or_else(|error| {
-            let is_harmless =
-                |json: &Value| decode::code(json).is_some_and(|code| harmless.contains(&code));
-            answer.json().filter(is_harmless).ok_or(error)
-        })
+        json
     }
 }
 
-/// The body of a successful response, and whether the token is invalid.
-pub(crate) fn read(answer: &Answer) -> (Result<Value, NoReports>, bool) {
+/// The body of a successful response, and the class of the response's code.
+fn read(answer: &Answer, harmless: &[u16]) -> (Result<Value, NoReports>, Option<Class>) {
     let Some(json) = answer.json() else {
         let why = format!(
             "status {}: the response is truncated or is not JSON",
             answer.status
         );
-        return (Err(refused(&why, pace::pause(answer))), false);
+        return (Err(refused(&why, pace::pause(answer))), None);
     };
 
     let code = decode::code(&json);
     let row = code.and_then(look_up);
     let class = row.map(|row| row.class);
-    if class == Some(Class::Accepted) && (200..300).contains(&answer.status) {
-        return (Ok(json), false);
+    let is_accepted = class == Some(Class::Accepted) && (200..300).contains(&answer.status);
+    if is_accepted || code.is_some_and(|code| harmless.contains(&code)) {
+        return (Ok(json), class);
     }
 
     let why = match (row, code) {
@@ -150,13 +141,7 @@ pub(crate) fn read(answer: &Answer) -> (Result<Value, NoReports>, bool) {
         Some(Class::Throttled) => pace::wait_after_refusal(answer),
         _ => pace::pause(answer),
     };
-    (Err(refused(&why, wait)), class == Some(Class::TokenInvalid))
-}
-
-fn is_denied(answer: &Answer) -> bool {
-    let code = answer.json().as_ref().and_then(decode::code);
-    code.and_then(look_up)
-        .is_some_and(|row| row.class == Class::Denied)
+    (Err(refused(&why, wait)), class)
 }
 
 fn refused(reason: &str, wait: Option<std::time::Duration>) -> NoReports {
@@ -183,12 +168,14 @@ mod tests {
             (200, r#"{}"#, true, false, false),
             (200, "<html>", true, false, false),
         ] {
-            let (result, token) = read(&Answer {
+            let answer = Answer {
                 status,
                 body: body.into(),
                 framed,
                 headers: Vec::new(),
-            });
+            };
+            let (result, class) = read(&answer, &[]);
+            let token = class == Some(Class::TokenInvalid);
             assert_eq!((result.is_ok(), token), (yes, forget), "{status} {body}");
         }
     }

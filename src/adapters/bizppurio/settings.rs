@@ -19,7 +19,7 @@ use crate::model::recipient::{self, frozen};
 use crate::model::reports::Delivery;
 use crate::settings::reader::Section;
 use crate::settings::secret::{Secret, Secrets};
-use crate::settings::values::{text, unless_empty};
+use crate::settings::values::{text_if, unless_empty};
 
 /// The password file that the sample settings refer to.
 pub const SAMPLE_PASSWORD_FILE: &str = "bizppurio.password";
@@ -66,16 +66,14 @@ pub(crate) struct BizPpurioSettings {
 impl BizPpurioSettings {
     fn read(section: &Section<'_>, secrets: Secrets<'_>) -> Self {
         // The login is `account:password`, so the account cannot contain a colon.
-        let account = text("an account of at most 20 letters and digits", |text| {
-            let fits = text.len() <= 20
+        let account = text_if("an account of at most 20 letters and digits", |text| {
+            (1..=20).contains(&text.len())
                 && text
                     .bytes()
-                    .all(|byte| byte.is_ascii_graphic() && byte != b':');
-            (fits && !text.is_empty()).then(|| text.to_owned())
+                    .all(|byte| byte.is_ascii_graphic() && byte != b':')
         });
-        let sender_key = text("a Kakao sender key of at most 40 characters", |text| {
-            (text.len() <= 40 && text.bytes().all(|byte| byte.is_ascii_graphic()))
-                .then(|| text.to_owned())
+        let sender_key = text_if("a Kakao sender key of at most 40 characters", |text| {
+            text.len() <= 40 && text.bytes().all(|byte| byte.is_ascii_graphic())
         });
 
         Self {

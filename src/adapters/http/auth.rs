@@ -12,6 +12,7 @@ use super::login::Login;
 use super::oauth2::OAuth2;
 use super::session::{Grant, is_token};
 use super::template::Scope;
+use crate::adapters::basic_auth;
 use crate::base::standard_webhooks::{self, SigningKey};
 use crate::settings::reader::Section;
 use crate::settings::secret::{Secret, Secrets, place};
@@ -87,7 +88,7 @@ impl Basic {
     }
 
     pub(super) fn header(&self) -> String {
-        basic(self.user.reveal(), self.password.reveal())
+        basic_auth(self.user.reveal(), self.password.reveal())
     }
 
     pub(super) fn secrets(&self) -> Vec<String> {
@@ -244,10 +245,6 @@ impl Scheme {
             }
         })
     }
-}
-
-pub(super) fn basic(user: &str, password: &str) -> String {
-    format!("Basic {}", STANDARD.encode(format!("{user}:{password}")))
 }
 
 fn bearer(token: &Secret) -> String {

@@ -8,8 +8,8 @@ use super::headers::Source;
 use super::session::token_lost;
 use super::template::{Attempt, General, RenderError, Target, Template, Variables};
 use super::{HttpSettings, charset};
-use crate::adapters::{DestinationSettings, Prepared, Unfit, not_sent};
-use crate::base::{clock, json};
+use crate::adapters::{DestinationSettings, Prepared, Unfit, check_length, not_sent};
+use crate::base::clock;
 use crate::model::content::{Limits, Neutral, Number, Sms};
 use crate::model::message::{Message, NotSentKind, Outcome};
 use crate::model::reason::{Reason, ReasonCode};
@@ -255,13 +255,12 @@ impl<'a> Encoder<'a> {
     fn id_headers(self, message: &Message) -> Result<Vec<(String, String)>, Unfit> {
         let settings = self.settings;
         let id = message.message_id.as_str();
-        if id.len() > settings.reference_bytes_max {
-            let bytes = id.len();
-            let limit = settings.reference_bytes_max;
-            return Err(Unfit::new(ReasonCode::TooLong.with(format_args!(
-                "message id has {bytes} bytes; the limit is {limit}"
-            ))));
-        }
+        check_length(
+            "message id",
+            id.len(),
+            "bytes",
+            settings.reference_bytes_max,
+        )?;
 
         let id_headers = [&settings.reference_header, &settings.idempotency_header];
         let mut headers: Vec<(String, String)> = id_headers
@@ -326,12 +325,7 @@ pub(super) fn borrowed<'a>(headers: &'a [Header<'_>]) -> Vec<(&'a str, &'a str)>
 
 fn untouched_payload(settings: &HttpSettings, message: &Message) -> Result<String, Unfit> {
     if Target::body(&settings.content_type) == Target::Json {
-        serde_json::from_str::<serde::de::IgnoredAny>(&message.payload).map_err(|error| {
-            Unfit::new(
-                ReasonCode::InvalidJson
-                    .with(format_args!("payload is not JSON: {}", json::place(&error))),
-            )
-        })?;
+        serde_json::from_str::<serde::de::IgnoredAny>(&message.payload).map_err(Unfit::not_json)?;
     }
     Ok(message.payload.clone())
 }

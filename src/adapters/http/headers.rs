@@ -6,7 +6,7 @@ use toml::de::DeValue;
 use super::template::{Recognised, Scope, Target, Template};
 use crate::settings::reader::{Section, wrong};
 use crate::settings::secret::{PLACES, Secret, Secrets, place};
-use crate::settings::values::text;
+use crate::settings::values::text_if;
 
 const SET_BY_AGENT: [&str; 9] = [
     "connection",
@@ -43,8 +43,8 @@ pub(super) fn header_name_or_none(value: &DeValue<'_>) -> Result<String, String>
 }
 
 pub(super) fn media_type(value: &DeValue<'_>) -> Result<String, String> {
-    text("a media type like \"application/json\"", |text| {
-        (text.contains('/') && HeaderValue::from_str(text).is_ok()).then(|| text.to_owned())
+    text_if("a media type like \"application/json\"", |text| {
+        text.contains('/') && HeaderValue::from_str(text).is_ok()
     })(value)
 }
 

@@ -2,17 +2,15 @@
 
 use std::collections::BTreeMap;
 
-use serde_json::Value;
 use toml::de::DeValue;
 
 use super::address::{self, NO_METHOD};
 use super::auth::{AUTHORIZATION, Basic};
 use super::headers::{Headers, Source, media_type};
 use super::rule_syntax::json_pointer;
-use super::session::{self, TokenRequest};
+use super::session::TokenRequest;
 use super::template::url::origin;
 use super::template::{Attempt, General, RenderError, Scope, Template};
-use crate::adapters::token::Issued;
 use crate::base::clock;
 use crate::settings::reader::{Section, wrong};
 use crate::settings::secret::{Secret, Secrets};
@@ -181,10 +179,5 @@ impl Login {
             headers,
             body,
         })
-    }
-
-    /// The token in a successful response.
-    pub(super) fn issued(&self, json: &Value, now_ms: i64) -> Option<Issued> {
-        session::issued(json, &self.token, now_ms)
     }
 }

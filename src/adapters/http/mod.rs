@@ -48,10 +48,12 @@ use self::template::ENCODED;
 pub(crate) use self::template::url::origin;
 use super::contract::Found;
 use super::link::Link;
-use super::token::overtaken_by_login;
-use super::{DestinationSettings, NoReports, Prepared, Unfit, Vendor, answer_of, is_denial};
+use super::token::{login_failure, overtaken_by_login};
+use super::{
+    DestinationSettings, NoReports, Prepared, Unfit, Vendor, answer_of, is_denial, throttled_wait,
+};
 use crate::base::clock;
-use crate::model::message::{Message, MessageId, NotSentKind, Outcome, Reply, Sending};
+use crate::model::message::{Message, MessageId, Outcome, Reply, Sending};
 use crate::model::reason::{Reason, ReasonCode};
 use crate::model::recipient::Region;
 use crate::model::transcript::Transcript;
@@ -127,16 +129,7 @@ impl Http {
             rule: answer.map(|answer| rules::explain(&self.settings, answer)),
         }
     }
-}
 
-fn login_failure(outcome: Outcome) -> String {
-    match outcome {
-        Outcome::NotSent { reason, .. } | Outcome::Unknown { reason, .. } => reason,
-        _ => ReasonCode::AccessDenied.with("login failed"),
-    }
-}
-
-impl Http {
     /// Logs in, if the destination has a login. With `force`, it does so even if the token is
     /// fresh.
     fn log_in(&self, force: bool) -> Result<(), Box<Reply>> {
@@ -247,13 +240,7 @@ impl Http {
         let failed = |reason| NoReports { reason, wait: None };
         self.take_precaution();
         self.log_in(false).map_err(|reply| NoReports {
-            wait: match reply.outcome {
-                Outcome::NotSent {
-                    kind: NotSentKind::Throttled { wait, .. },
-                    ..
-                } => wait,
-                _ => None,
-            },
+            wait: throttled_wait(&reply.outcome),
             reason: login_failure(reply.outcome),
         })?;
 

@@ -4,9 +4,10 @@ use percent_encoding::utf8_percent_encode;
 use serde_json::Value;
 use toml::de::DeValue;
 
-use super::auth::{AUTHORIZATION, basic, identifier};
+use super::auth::{AUTHORIZATION, identifier};
 use super::session::{self, TokenRequest};
 use super::template::ENCODED;
+use crate::adapters::basic_auth;
 use crate::adapters::rest::url_encoded;
 use crate::adapters::token::Issued;
 use crate::settings::reader::Section;
@@ -82,7 +83,7 @@ impl OAuth2 {
         if self.credentials_in_body {
             fields.extend([("client_id", id), ("client_secret", secret)]);
         } else {
-            headers.push((AUTHORIZATION, basic(&encoded(id), &encoded(secret))));
+            headers.push((AUTHORIZATION, basic_auth(&encoded(id), &encoded(secret))));
         }
 
         fields.retain(|(_, value)| !value.is_empty());

@@ -6,6 +6,7 @@ use super::auth::Scheme;
 use super::encode::Encoder;
 use super::matching::RuleKind;
 use super::template::identity;
+use super::template::warnings::about_text;
 use super::{Http, HttpSettings, certificate, show, warnings};
 use crate::adapters::contract::{
     Adapter, AdapterType, Finding, Found, Posted, Queries, TokenLogin, WebhookError, WebhookRequest,
@@ -131,8 +132,8 @@ impl Adapter for HttpSettings {
         show::request(Encoder::of(self, destination).now(None), message)
     }
 
-    fn text_warnings(&self, destination: &DestinationSettings) -> Vec<String> {
-        show::text_warnings(Encoder::of(self, destination))
+    fn text_warnings(&self, _destination: &DestinationSettings) -> Vec<String> {
+        self.body.as_ref().map(about_text).unwrap_or_default()
     }
 
     fn request_notes(&self, destination: &DestinationSettings, message: &Message) -> Vec<String> {

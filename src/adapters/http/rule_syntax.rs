@@ -9,7 +9,7 @@ use toml::de::DeValue;
 use super::body::Pattern;
 use super::matching::{Match, Presence, Rule, RuleKind};
 use crate::settings::reader::{Section, wrong};
-use crate::settings::values::{integer, list, text, yes_or_no};
+use crate::settings::values::{integer, list, text_if, yes_or_no};
 
 /// Reads a rule as one part for each field that it tests, or as one part for its statuses alone.
 pub(super) fn read_rule(rule: &Section<'_>, default_statuses: &'static str) -> Vec<Match> {
@@ -174,8 +174,8 @@ pub(super) fn json_value(value: &DeValue<'_>) -> Result<Value, String> {
 }
 
 pub(super) fn json_pointer(value: &DeValue<'_>) -> Result<String, String> {
-    text(
+    text_if(
         "a JSON pointer into the response, like \"/result/code\"",
-        |text| text.starts_with('/').then(|| text.to_owned()),
+        |text| text.starts_with('/'),
     )(value)
 }

@@ -124,7 +124,7 @@ impl Grant {
         let now_ms = pace::their_now_ms(answer);
         match self {
             Self::OAuth2(_) => oauth2::issued(&json, now_ms),
-            Self::Login(login) => login.issued(&json, now_ms),
+            Self::Login(login) => issued(&json, &login.token, now_ms),
         }
     }
 

@@ -22,6 +22,15 @@ use crate::settings::reader::{Section, wrong};
 use crate::settings::secret::{Secret, Secrets};
 use crate::settings::values::{duration, integer, text, unless_empty, whole};
 
+/// The kinds of rules for a message's response, in order of precedence.
+const KINDS: [RuleKind; 5] = [
+    RuleKind::Denied,
+    RuleKind::Throttled,
+    RuleKind::NotSent,
+    RuleKind::Rejected,
+    RuleKind::Accepted,
+];
+
 /// `type = "http"`
 #[derive(Clone, PartialEq, Debug)]
 pub(crate) struct HttpSettings {
@@ -80,13 +89,6 @@ impl HttpSettings {
 
         section.refuse("method", NO_METHOD);
         let headers = Headers::read(&section.table("headers"), secrets, scope);
-        let kinds = [
-            RuleKind::Denied,
-            RuleKind::Throttled,
-            RuleKind::NotSent,
-            RuleKind::Rejected,
-            RuleKind::Accepted,
-        ];
 
         let mut settings = Self {
             other_charset: None,
@@ -102,7 +104,7 @@ impl HttpSettings {
             url_template: read_url(section, scope),
             certificate: CertificateSettings::read(section, secrets),
             rules: read_rules(section),
-            written_rules: Vec::from_iter(kinds.into_iter().filter(|one| section.has(one.key()))),
+            written_rules: Vec::from_iter(KINDS.into_iter().filter(|one| section.has(one.key()))),
             vendor_ref: section.get("vendor_ref", "''", unless_empty(json_pointer)),
             vendor_code: section.get("vendor_code", "''", unless_empty(json_pointer)),
             lookup: LookUpSettings::read(section),
@@ -252,13 +254,7 @@ impl HttpSettings {
 
     /// The rules of each kind, in order of precedence.
     pub(super) fn rules(&self) -> [RuleSet<'_>; 5] {
-        [
-            self.rules.of(RuleKind::Denied),
-            self.rules.of(RuleKind::Throttled),
-            self.rules.of(RuleKind::NotSent),
-            self.rules.of(RuleKind::Rejected),
-            self.rules.of(RuleKind::Accepted),
-        ]
+        KINDS.map(|kind| self.rules.of(kind))
     }
 
     /// Checks that there is one token, and that no two settings set the same header.

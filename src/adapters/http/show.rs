@@ -8,7 +8,7 @@ use super::auth::Scheme;
 use super::encode::{Encoder, Outgoing};
 use super::headers::Source;
 use super::masking;
-use super::template::warnings::{about_text, missing_fields};
+use super::template::warnings::missing_fields;
 use super::template::{Attempt, General, Observer, SECRET, TOKEN, url};
 use crate::base::text::pattern::is_match;
 use crate::model::message::Message;
@@ -96,15 +96,6 @@ pub(super) fn notes(encoder: Encoder<'_>, message: &Message) -> Vec<String> {
     vec![format!(
         "{subject} is missing, and goes as null. To park such a message instead, write [{example}] | first"
     )]
-}
-
-pub(super) fn text_warnings(encoder: Encoder<'_>) -> Vec<String> {
-    encoder
-        .settings
-        .body
-        .as_ref()
-        .map(about_text)
-        .unwrap_or_default()
 }
 
 fn observed<'a>(mut encoder: Encoder<'a>, observer: &'a Arc<Observer>) -> Encoder<'a> {

@@ -10,7 +10,8 @@
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
-use crate::model::message::{MessageId, NotSentKind, Outcome};
+use crate::adapters::is_denial;
+use crate::model::message::{MessageId, Outcome};
 use crate::settings::secret::Secret;
 
 /// This many failures in a row call for a precautionary login.
@@ -87,13 +88,7 @@ impl TokenRecord {
                 ..
             }
         );
-        let is_denied = matches!(
-            outcome,
-            Outcome::NotSent {
-                kind: NotSentKind::Denied,
-                ..
-            }
-        );
+        let is_denied = is_denial(outcome);
         let is_refused = is_denied || status == 401;
 
         let is_first_denial = is_denied && self.add_denial(message);
@@ -181,6 +176,7 @@ mod tests {
     use super::*;
     use crate::adapters::not_sent;
     use crate::base::clock;
+    use crate::model::message::NotSentKind;
 
     fn secret(token: &str) -> Secret {
         Secret::new(token.to_owned())

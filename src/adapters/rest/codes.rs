@@ -3,8 +3,9 @@
 
 use serde_json::Value;
 
+use super::query_failed;
 use crate::adapters::code_tables::{self as class, CodeRow, CodeTable};
-use crate::adapters::{not_sent, short_text};
+use crate::adapters::{NoReports, not_sent, short_text};
 use crate::model::message::{NotSentKind, Outcome};
 use crate::model::reason::ReasonCode;
 use crate::model::reports::{Delivery, OptOutScope, Progress, VendorReport};
@@ -77,6 +78,17 @@ impl Refusals {
 
     pub(crate) fn has(&self, code: &str) -> bool {
         find(self.0, code).is_some()
+    }
+
+    /// The body of a successful response to a query. An error has its code in `code_field`.
+    pub(crate) fn query(&self, answer: &Answer, code_field: &str) -> Result<Value, NoReports> {
+        let body = answer.json().unwrap_or_default();
+        if answer.status == 200 && body.is_object() {
+            return Ok(body);
+        }
+
+        let reason = code(&body[code_field]).and_then(|code| self.account_reason(&code));
+        Err(query_failed(answer, reason))
     }
 
     /// The reason for a code that applies to queries as well as messages.

@@ -6,16 +6,14 @@ use toml::de::DeValue;
 
 use crate::adapters::Reports;
 use crate::settings::reader::Section;
-use crate::settings::values::{duration, text, unless_empty};
+use crate::settings::values::{duration, text_if, unless_empty};
 
 /// The interval at which reports are still requested with a webhook, in case a call is lost.
 pub(crate) const MISSED_WEBHOOK: Duration = Duration::from_secs(300);
 
 /// A key or an id from the vendor's console. It is safe in a URL and in a header.
 pub(crate) fn identifier(value: &DeValue<'_>) -> Result<String, String> {
-    text("1 to 100 letters, digits, - and _", |text| {
-        is_identifier(text).then(|| text.to_owned())
-    })(value)
+    text_if("1 to 100 letters, digits, - and _", is_identifier)(value)
 }
 
 pub(crate) fn is_identifier(text: &str) -> bool {
@@ -39,13 +37,12 @@ pub(crate) fn api_secret(secret: &str) -> Result<(), String> {
 
 /// Reads `from` for a Korean vendor.
 pub(crate) fn sender_number(section: &Section<'_>) -> String {
-    let digits = text(
+    let is_number = |text: &str| {
+        (1..=16).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_digit())
+    };
+    let digits = text_if(
         "a registered sender number, digits only, in quotes",
-        |text| {
-            let fits =
-                (1..=16).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_digit());
-            fits.then(|| text.to_owned())
-        },
+        is_number,
     );
     section.required("from", "\"0212345678\"", digits)
 }

@@ -41,13 +41,7 @@ pub(super) fn outcome(answer: &Answer) -> Outcome {
 
 /// The body of a successful response to a query.
 pub(super) fn query(answer: &Answer) -> Result<Value, NoReports> {
-    let body = answer.json().unwrap_or_default();
-    if answer.status == 200 && body.is_object() {
-        return Ok(body);
-    }
-
-    let reason = rest::code(&body["errorCode"]).and_then(|code| REFUSALS.account_reason(&code));
-    Err(rest::query_failed(answer, reason))
+    REFUSALS.query(answer, "errorCode")
 }
 
 pub(super) fn rows(page: &Value) -> Result<impl Iterator<Item = &Value>, NoReports> {

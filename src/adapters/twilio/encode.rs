@@ -2,16 +2,12 @@
 
 use std::time::Duration;
 
-use base64::Engine;
-use base64::engine::general_purpose::STANDARD as BASE64;
-
 use super::callback;
 use super::settings::{TwilioSettings, is_sid};
-use crate::adapters::{Unfit, rest};
+use crate::adapters::{Unfit, basic_auth, check_length, rest};
 use crate::base::text::normalize;
 use crate::model::content::Neutral;
 use crate::model::message::Message;
-use crate::model::reason::ReasonCode;
 
 /// Maximum length of a text, in UTF-16 code units, so an emoji counts twice.
 const BODY_CHARS_MAX: usize = 1_600;
@@ -19,8 +15,7 @@ const BODY_CHARS_MAX: usize = 1_600;
 const VALIDITY_MAX: Duration = Duration::from_secs(36_000);
 
 pub(super) fn authorization(settings: &TwilioSettings) -> String {
-    let credentials = format!("{}:{}", settings.account_sid, settings.auth_token.reveal());
-    format!("Basic {}", BASE64.encode(credentials))
+    basic_auth(&settings.account_sid, settings.auth_token.reveal())
 }
 
 pub(super) fn form(settings: &TwilioSettings, message: &Message) -> Result<String, Unfit> {
@@ -32,10 +27,7 @@ pub(super) fn form(settings: &TwilioSettings, message: &Message) -> Result<Strin
 
     let text = normalize::for_unicode(&text);
     let length = text.encode_utf16().count();
-    if length > BODY_CHARS_MAX {
-        let detail = format!("the text has {length} characters; the limit is {BODY_CHARS_MAX}");
-        return Err(Unfit::new(ReasonCode::TooLong.with(detail)));
-    }
+    check_length("the text", length, "characters", BODY_CHARS_MAX)?;
 
     let sender = if is_sid("MG", &settings.from) {
         "MessagingServiceSid"

@@ -17,7 +17,7 @@ use crate::model::message::Message;
 use crate::model::reports::OptOutScope;
 use crate::settings::reader::Section;
 use crate::settings::secret::{Secret, Secrets};
-use crate::settings::values::{duration, text, url};
+use crate::settings::values::{duration, text_if, url};
 
 pub(crate) const TYPE: AdapterType = AdapterType {
     name: "twilio",
@@ -51,9 +51,7 @@ pub(super) struct TwilioSettings {
 
 impl TwilioSettings {
     fn read(section: &Section<'_>, secrets: Secrets<'_>) -> Self {
-        let account_sid = text("AC followed by 32 hex digits", |text| {
-            is_sid("AC", text).then(|| text.to_owned())
-        });
+        let account_sid = text_if("AC followed by 32 hex digits", |text| is_sid("AC", text));
         let senders = "a number such as \"+12025550100\", a short code, a sender name or a Messaging Service SID";
 
         let reports = if section.is_off("reports") {
@@ -77,7 +75,7 @@ impl TwilioSettings {
                 "\"file:twilio.token\"",
                 secrets.get(keys::api_secret),
             ),
-            from: section.required("from", "\"+12025550100\"", text(senders, sender)),
+            from: section.required("from", "\"+12025550100\"", text_if(senders, is_sender)),
             callback_url,
             poll: reports.map(|reports| {
                 reports
@@ -94,17 +92,16 @@ pub(super) fn is_sid(prefix: &str, text: &str) -> bool {
 }
 
 /// Validates `from`: a number, a short code, a Messaging Service SID or a sender name.
-fn sender(text: &str) -> Option<String> {
+fn is_sender(text: &str) -> bool {
     let is_digits = |text: &str| text.bytes().all(|byte| byte.is_ascii_digit());
-    let is_valid = match text.strip_prefix('+') {
+    match text.strip_prefix('+') {
         Some(digits) => is_digits(digits) && (7..=15).contains(&digits.len()),
         None if is_digits(text) => (3..=8).contains(&text.len()),
         None => {
             is_sid("MG", text)
                 || (text.len() <= 11 && text.is_ascii() && text.contains(char::is_alphabetic))
         }
-    };
-    is_valid.then(|| text.to_owned())
+    }
 }
 
 fn public_url(value: &DeValue<'_>) -> Result<String, String> {

@@ -10,16 +10,6 @@ use super::{Answer, Client};
 use crate::base::clock::{self, Role};
 use crate::net::pace::http_date_ms;
 
-/// The time that another machine has given in a response.
-#[derive(PartialEq, Debug)]
-struct Testimony {
-    /// `host:port`
-    server: String,
-    date_ms: i64,
-    /// A cache keeps the `Date` of the original response.
-    may_be_cached: bool,
-}
-
 impl Client {
     /// Marks a client whose server is no destination.
     pub(crate) fn with_role(mut self, role: Role) -> Self {
@@ -56,14 +46,15 @@ impl Client {
             return;
         }
 
-        let Some(testimony) = self.testimony(url, answer, role) else {
+        let Some(server) = self.witness(url) else {
             return;
         };
         if agrees && role.can_vouch() {
             clock::note_comparison(true);
         }
-        if !testimony.may_be_cached {
-            clock::hear(&testimony.server, role, testimony.date_ms);
+        // A cache keeps the `Date` of the original response.
+        if answer.header("age").is_none() {
+            clock::hear(&server, role, date_ms);
         }
     }
 
@@ -86,18 +77,14 @@ impl Client {
         true
     }
 
-    fn testimony(&self, url: &str, answer: &Answer, role: Role) -> Option<Testimony> {
-        let date_ms = date_of(answer, role)?;
+    /// The URL's server as `host:port`, if it has a clock of its own.
+    fn witness(&self, url: &str) -> Option<String> {
         let server = server_of(url)?;
         let (host, _) = server.rsplit_once(':')?;
 
         let is_witness =
             self.is_another_machine(host, &server) == Some(true) || clock::is_set_by_a_test();
-        is_witness.then(|| Testimony {
-            server,
-            date_ms,
-            may_be_cached: answer.header("age").is_some(),
-        })
+        is_witness.then_some(server)
     }
 
     /// Whether the host is another machine, if that is known. A receiver on this machine reads our
@@ -140,9 +127,8 @@ mod tests {
     use super::*;
     use crate::net::client::ClientSettings;
 
-    #[test]
-    fn only_a_success_from_another_machine_tells_the_time() {
-        let client = Client::new(&ClientSettings {
+    fn client() -> Client {
+        Client::new(&ClientSettings {
             timeout: Duration::ZERO,
             connect_timeout: Duration::ZERO,
             keep_alive: Duration::ZERO,
@@ -151,7 +137,12 @@ mod tests {
             // No name is resolved behind a proxy, and this test makes no request.
             proxy: Some("http://127.0.0.1:1".into()),
         })
-        .unwrap();
+        .unwrap()
+    }
+
+    #[test]
+    fn only_a_success_from_another_machine_tells_the_time() {
+        let client = client();
 
         for (url, status, expected) in [
             ("https://a.example/send?key=1", 200, Some("a.example:443")),
@@ -167,31 +158,15 @@ mod tests {
                 framed: true,
                 headers: vec![("date".into(), "Thu, 01 Jan 1970 00:00:01 GMT".into())],
             };
-            let expected = expected.map(|server| Testimony {
-                server: server.into(),
-                date_ms: 1_000,
-                may_be_cached: false,
-            });
-            assert_eq!(
-                client.testimony(url, &answer, Role::Destination),
-                expected,
-                "{url} {status}"
-            );
+            let testimony = date_of(&answer, Role::Destination).zip(client.witness(url));
+            let expected = expected.map(|server| (1_000, server.to_owned()));
+            assert_eq!(testimony, expected, "{url} {status}");
         }
     }
 
     #[test]
     fn a_server_counts_as_agreeing_until_it_differs_and_never_through_a_cache() {
-        let client = Client::new(&ClientSettings {
-            timeout: Duration::ZERO,
-            connect_timeout: Duration::ZERO,
-            keep_alive: Duration::ZERO,
-            idle_max: 0,
-            ca_file: None,
-            // No name is resolved behind a proxy, and this test makes no request.
-            proxy: Some("http://127.0.0.1:1".into()),
-        })
-        .unwrap();
+        let client = client();
 
         for (agrees, header, remembered) in [(true, "age", 0), (true, "a", 1), (false, "a", 0)] {
             let answer = Answer {

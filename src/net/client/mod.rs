@@ -82,7 +82,8 @@ pub(crate) const NO_REQUEST: &str = "; no request was made";
 /// a two-step request (`Expect`) can fail at either step.
 const OWN_HEADERS: [&str; 3] = ["content-length", "transfer-encoding", "expect"];
 
-/// The settings of a destination's client.
+/// The settings of a destination's client. It has no `Debug`, because the proxy's URL may contain a
+/// password.
 #[derive(Clone)]
 pub struct ClientSettings {
     /// Timeout for the whole call, from DNS to the end of the response body.
@@ -97,15 +98,6 @@ pub struct ClientSettings {
     pub ca_file: Option<PathBuf>,
     /// Explicit proxy, with any user and password; the environment's is never used.
     pub proxy: Option<String>,
-}
-
-/// Omits the proxy, whose URL may contain a password.
-impl std::fmt::Debug for ClientSettings {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("ClientSettings")
-            .field("timeout", &self.timeout)
-            .finish_non_exhaustive()
-    }
 }
 
 /// The result of one request.
@@ -394,23 +386,19 @@ impl Client {
 
     /// Validates the URL, and names its server.
     fn peer(&self, url: &str) -> Result<Peer, String> {
-        let uri = url.parse::<Uri>().map_err(|_| {
-            ReasonCode::Misconfigured.with("invalid URL; check `url` in the settings")
-        })?;
+        let invalid = |what: &str| {
+            ReasonCode::Misconfigured.with(format_args!("{what}; check `url` in the settings"))
+        };
+
+        let uri: Uri = url.parse().map_err(|_| invalid("invalid URL"))?;
         let secure = match uri.scheme_str() {
             Some("https") => true,
             Some("http") => false,
-            _ => {
-                return Err(ReasonCode::Misconfigured.with(
-                    "the URL must start with http:// or https://; check `url` in the settings",
-                ));
-            }
+            _ => return Err(invalid("the URL must start with http:// or https://")),
         };
 
         let host = uri.host().filter(|host| !host.is_empty());
-        let host = host.ok_or_else(|| {
-            ReasonCode::Misconfigured.with("the URL has no host; check `url` in the settings")
-        })?;
+        let host = host.ok_or_else(|| invalid("the URL has no host"))?;
 
         let port = uri.port_u16().unwrap_or(if secure { 443 } else { 80 });
         let mut name = format!("{host}:{}", port);

@@ -8,8 +8,7 @@ use serde_json::{Map, Value};
 
 use super::content;
 use super::settings::BizPpurioSettings;
-use crate::adapters::Unfit;
-use crate::base::json;
+use crate::adapters::{Unfit, check_length};
 use crate::model::message::Message;
 use crate::model::reason::ReasonCode;
 use crate::model::recipient::{self, frozen};
@@ -40,29 +39,17 @@ const TYPES: [(Channel, &[&str]); 4] = [
     (Channel::Talktalk, &["ntalk"]),
 ];
 
-pub(crate) fn body(settings: &BizPpurioSettings, message: &Message) -> Result<Vec<u8>, Unfit> {
+pub(crate) fn body(settings: &BizPpurioSettings, message: &Message) -> Result<String, Unfit> {
     let message = super::neutral::to_native(settings, message)?;
-    Ok(fields(settings, &message)?.to_string().into_bytes())
+    Ok(fields(settings, &message)?.to_string())
 }
 
 /// Validates a message in the vendor's own form, and returns the fields of its request.
 pub(super) fn fields(settings: &BizPpurioSettings, message: &Message) -> Result<Value, Unfit> {
     let refkey = message.message_id.as_str();
-    if refkey.len() > REFKEY_BYTES_MAX {
-        return Err(too_long(
-            "message id",
-            refkey.len(),
-            "bytes",
-            REFKEY_BYTES_MAX,
-        ));
-    }
+    check_length("message id", refkey.len(), "bytes", REFKEY_BYTES_MAX)?;
 
-    let mut payload: Value = serde_json::from_str(&message.payload).map_err(|error| {
-        Unfit::new(
-            ReasonCode::InvalidJson
-                .with(format_args!("payload is not JSON: {}", json::place(&error))),
-        )
-    })?;
+    let mut payload: Value = serde_json::from_str(&message.payload).map_err(Unfit::not_json)?;
     super::text::normalize(&mut payload);
     let payload = payload
         .as_object()
@@ -99,15 +86,8 @@ pub(super) fn fields(settings: &BizPpurioSettings, message: &Message) -> Result<
     content::check(kind, part, abroad)?;
     fallbacks(payload, channel, part, abroad)?;
 
-    if let Some(info) = text(payload, "userinfo")?
-        && info.len() > USERINFO_BYTES_MAX
-    {
-        return Err(too_long(
-            "userinfo",
-            info.len(),
-            "bytes",
-            USERINFO_BYTES_MAX,
-        ));
+    if let Some(info) = text(payload, "userinfo")? {
+        check_length("userinfo", info.len(), "bytes", USERINFO_BYTES_MAX)?;
     }
     if let Some(code) = text(payload, "resellercode")?
         && !(code.len() == RESELLERCODE_DIGITS && code.bytes().all(|byte| byte.is_ascii_digit()))
@@ -117,21 +97,8 @@ pub(super) fn fields(settings: &BizPpurioSettings, message: &Message) -> Result<
         )));
     }
 
-    let mut body = Map::new();
-    for key in [
-        "type",
-        "content",
-        "resend",
-        "recontent",
-        "country",
-        "userinfo",
-        "resellercode",
-    ] {
-        if let Some(value) = payload.get(key) {
-            body.insert(key.to_owned(), value.clone());
-        }
-    }
-
+    // `known_fields` has refused every field that the vendor must not get.
+    let mut body = payload.clone();
     let from = frozen::sender(text(payload, "from")?.unwrap_or(&settings.from))
         .map_err(|why| Unfit::new(ReasonCode::InvalidSender.with(why)))?;
     let to = frozen::recipient(
@@ -240,30 +207,24 @@ fn fallbacks(
 
     let first_channel = channel(first)?;
     // The permitted orders are from the vendor's operations guide.
-    let allowed = match main {
-        Channel::Text | Channel::Talktalk => false,
-        Channel::Kakao => matches!(first_channel, Channel::Text | Channel::Rcs),
-        Channel::Rcs => matches!(first_channel, Channel::Text | Channel::Kakao),
+    let before_text = match main {
+        Channel::Text => Err("a text message (sms, lms, mms) cannot have a fallback"),
+        Channel::Talktalk => Err("a Talktalk message cannot have a fallback"),
+        Channel::Kakao => Ok(Channel::Rcs),
+        Channel::Rcs => Ok(Channel::Kakao),
     };
-    if !allowed {
-        return Err(Unfit::payload(match main {
-            Channel::Text => "a text message (sms, lms, mms) cannot have a fallback",
-            Channel::Talktalk => "a Talktalk message cannot have a fallback",
-            _ => "resend.first is a channel that cannot follow this type",
-        }));
+    let before_text = before_text.map_err(Unfit::payload)?;
+    if first_channel != Channel::Text && first_channel != before_text {
+        return Err(Unfit::payload(
+            "resend.first is a channel that cannot follow this type",
+        ));
     }
-
-    if let Some(second) = second {
-        let follows = match main {
-            Channel::Kakao => first_channel == Channel::Rcs,
-            Channel::Rcs => first_channel == Channel::Kakao,
-            Channel::Text | Channel::Talktalk => true,
-        };
-        if channel(second)? != Channel::Text || !follows {
-            return Err(Unfit::payload(
-                "resend.second can only be a text, after rcs (or after Kakao, when rcs is the main channel)",
-            ));
-        }
+    if let Some(second) = second
+        && (channel(second)? != Channel::Text || first_channel != before_text)
+    {
+        return Err(Unfit::payload(
+            "resend.second can only be a text, after rcs (or after Kakao, when rcs is the main channel)",
+        ));
     }
 
     // An SMS fallback without its own text reuses the main text, and is silently dropped if that is
@@ -296,12 +257,6 @@ fn object<'a>(
         Some(Value::Object(object)) => Ok(Some(object)),
         Some(_) => Err(Unfit::payload(format!("{key:?} must be an object"))),
     }
-}
-
-pub(super) fn too_long(what: &str, measured: usize, unit: &str, allowed: usize) -> Unfit {
-    Unfit::new(ReasonCode::TooLong.with(format_args!(
-        "{what} has {measured} {unit}; the limit is {allowed}"
-    )))
 }
 
 #[cfg(test)]

@@ -29,9 +29,7 @@ pub(crate) struct Chain {
     /// directly, as Java's can, asks for it by its subject.
     names: Vec<Vec<u8>>,
     starts_ms: i64,
-    ends_ms: i64,
-    /// When the first of the other certificates expires.
-    issuers_end_ms: Option<i64>,
+    expiry: Expiry,
     is_for_clients: bool,
 }
 
@@ -68,8 +66,10 @@ impl Chain {
             public_key: own.subject_public_key_info.to_der().map_err(unsupported)?,
             names: Vec::from_iter(names.flat_map(Encode::to_der)),
             starts_ms: clock::ms(own.validity.not_before.to_unix_duration()),
-            ends_ms: end_ms(own),
-            issuers_end_ms: others.iter().map(end_ms).min(),
+            expiry: Expiry {
+                own_ms: end_ms(own),
+                intermediate_ms: others.iter().map(end_ms).min(),
+            },
             is_for_clients: is_for_clients(own),
             certificates,
         })
@@ -143,10 +143,7 @@ impl ClientCertificate {
     }
 
     pub(crate) fn expiry(&self) -> Expiry {
-        Expiry {
-            own_ms: self.chain.ends_ms,
-            intermediate_ms: self.chain.issuers_end_ms,
-        }
+        self.chain.expiry
     }
 
     pub(crate) fn is_for_clients(&self) -> bool {
@@ -156,10 +153,10 @@ impl ClientCertificate {
     /// Fails outside the certificate's period. A server might find that out only after it has read
     /// a request.
     pub(super) fn check_period(&self, now_ms: i64) -> Result<(), String> {
-        if now_ms > self.chain.ends_ms {
+        if self.chain.expiry.has_passed(now_ms) {
             return Err(format!(
                 "the client certificate expired on {}; renew `client_cert` and `client_key`",
-                day(self.chain.ends_ms)
+                day(self.chain.expiry.own_ms)
             ));
         }
         if now_ms < self.chain.starts_ms {
