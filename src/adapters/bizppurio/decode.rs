@@ -20,24 +20,12 @@ pub(crate) fn message(answer: &Answer, reference: &str) -> Outcome {
         return outcome;
     }
 
-    match answer.json() {
-        Some(json) => with_body(answer, &json, reference),
-        None => without_code(answer, None, "the response is truncated or is not JSON"),
-    }
-}
+    let Some(json) = answer.json() else {
+        return without_code(answer, None, "the response is truncated or is not JSON");
+    };
 
-/// Reads a response's `code`. The vendor's examples show it both as a number and as a string.
-pub(crate) fn code(json: &Value) -> Option<u16> {
-    match json.get("code")? {
-        Value::Number(number) => number.as_u64().and_then(|code| u16::try_from(code).ok()),
-        Value::String(text) if text.bytes().all(|byte| byte.is_ascii_digit()) => text.parse().ok(),
-        _ => None,
-    }
-}
-
-fn with_body(answer: &Answer, json: &Value, reference: &str) -> Outcome {
-    let code = code(json);
-    if !refkey_matches(json, reference) {
+    let code = code(&json);
+    if !refkey_matches(&json, reference) {
         return unknown(answer, code, "the response refers to a different message");
     }
     let Some(code) = code else {
@@ -69,6 +57,15 @@ fn with_body(answer: &Answer, json: &Value, reference: &str) -> Outcome {
             row,
         ),
         Class::Unknown => unknown(answer, Some(code), row.meaning),
+    }
+}
+
+/// Reads a response's `code`. The vendor's examples show it both as a number and as a string.
+pub(crate) fn code(json: &Value) -> Option<u16> {
+    match json.get("code")? {
+        Value::Number(number) => number.as_u64().and_then(|code| u16::try_from(code).ok()),
+        Value::String(text) if text.bytes().all(|byte| byte.is_ascii_digit()) => text.parse().ok(),
+        _ => None,
     }
 }
 

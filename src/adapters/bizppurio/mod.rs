@@ -24,7 +24,7 @@ use super::link::Link;
 use super::token::{Tokens, login_failure, overtaken_by_login};
 use super::{DestinationSettings, Prepared, Unfit, Vendor, is_denial, not_sent, rest};
 use crate::adapters::code_tables::CodeTable;
-use crate::model::message::{Message, NotSentKind, Reply, Sending, Timing};
+use crate::model::message::{Message, NotSentKind, Reply, Sending};
 use crate::model::reason::ReasonCode;
 use crate::net::client::{Client, ClientSettings, NO_REQUEST};
 
@@ -103,16 +103,13 @@ impl Vendor for BizPpurio {
             return overtaken_by_login();
         };
         let Some(token) = self.tokens.at_hand() else {
+            let reason = ReasonCode::AccessDenied.with(
+                "the access token became invalid just before the request and will be renewed",
+            );
+            let kind = NotSentKind::throttled(Some(TOKEN_LOST_WAIT));
             return Reply {
-                outcome: not_sent(
-                    NotSentKind::throttled(Some(TOKEN_LOST_WAIT)),
-                    None,
-                    ReasonCode::AccessDenied
-                        .with("the access token became invalid just before the request and will be renewed"),
-                ),
-                http_status: None,
-                timing: Timing::default(),
                 pause: Some(TOKEN_LOST_WAIT),
+                ..Reply::without_answer(not_sent(kind, None, reason))
             };
         };
 

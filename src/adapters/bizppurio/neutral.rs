@@ -5,7 +5,7 @@ use std::borrow::Cow;
 use serde_json::{Value, json};
 
 use super::settings::BizPpurioSettings;
-use crate::adapters::Unfit;
+use crate::adapters::{Unfit, rest};
 use crate::model::content::{Alimtalk, Audience, Brand, Button, Limits, Neutral, Sms, SmsType};
 use crate::model::message::Message;
 use crate::model::reason::NEEDS_KAKAO_CHANNEL;
@@ -26,22 +26,17 @@ pub(super) fn to_native<'a>(
     };
 
     let to = content.recipient(message)?;
-    let alimtalk = content
-        .alimtalk
-        .as_ref()
-        .map(|alimtalk| alimtalk_part(settings, alimtalk))
-        .transpose()?;
-    let brand = content
-        .brand
-        .as_ref()
-        .map(|brand| brand_part(settings, brand))
-        .transpose()?;
+    let mut parts = Vec::new();
+    if let Some(alimtalk) = &content.alimtalk {
+        parts.push(alimtalk_part(settings, alimtalk)?);
+    }
+    if let Some(brand) = &content.brand {
+        parts.push(brand_part(settings, brand)?);
+    }
+    parts.extend(content.sms(&to, &LIMITS)?.map(text_part));
 
     // The first part is the main channel, and the second is its fallback.
-    let mut parts = alimtalk
-        .into_iter()
-        .chain(brand)
-        .chain(content.sms(&to, &LIMITS)?.map(text_part));
+    let mut parts = parts.into_iter();
     let main = parts
         .next()
         .ok_or_else(|| Unfit::missing_field("the text is empty"))?;
@@ -81,55 +76,32 @@ fn text_part(sms: Sms) -> Part {
     Part { channel, body }
 }
 
+fn sender_key<'a>(settings: &'a BizPpurioSettings, message: &str) -> Result<&'a str, Unfit> {
+    let key = settings.kakao_channel.as_deref();
+    key.ok_or_else(|| Unfit::missing_field(format_args!("{message} {NEEDS_KAKAO_CHANNEL}")))
+}
+
 fn alimtalk_part(settings: &BizPpurioSettings, alimtalk: &Alimtalk) -> Result<Part, Unfit> {
-    let Some(sender_key) = &settings.kakao_channel else {
-        return Err(Unfit::missing_field(format_args!(
-            "an Alimtalk {NEEDS_KAKAO_CHANNEL}"
-        )));
-    };
+    let sender_key = sender_key(settings, "an Alimtalk")?;
 
     let mut body = json!({"senderkey": sender_key, "templatecode": alimtalk.template, "message": alimtalk.text});
     for (part, buttons) in [
         ("buttons", &alimtalk.buttons),
         ("quick_replies", &alimtalk.quick_replies),
     ] {
-        crate::adapters::rest::refuse_fields("BizPpurio", part, buttons, &["target"])?;
+        rest::refuse_fields("BizPpurio", part, buttons, &["target"])?;
     }
 
-    let field_name = |neutral| {
-        if neutral == "url" {
-            "url_mobile"
-        } else {
-            neutral
-        }
+    let field_name = |neutral| match neutral {
+        "buttons" => "button",
+        "quick_replies" => "quickreply",
+        "items" => "item",
+        "highlight" => "itemhighlight",
+        "url" => "url_mobile",
+        same => same,
     };
-    let buttons = |all: &[Button]| {
-        if all.is_empty() {
-            return None;
-        }
-        let buttons = all.iter().map(|button| button.to_json(field_name));
-        Some(buttons.collect::<Value>())
-    };
-    let parts = [
-        ("button", buttons(&alimtalk.buttons)),
-        ("quickreply", buttons(&alimtalk.quick_replies)),
-        ("title", alimtalk.title.as_deref().map(Value::from)),
-        ("header", alimtalk.header.as_deref().map(Value::from)),
-        ("item", alimtalk.item_list()),
-        (
-            "itemhighlight",
-            alimtalk.highlight.as_ref().map(|item| json!(item)),
-        ),
-        (
-            "link",
-            alimtalk.link.as_ref().map(|link| link.to_json(field_name)),
-        ),
-    ];
-    for (name, part) in parts {
-        if let Some(part) = part {
-            body[name] = part;
-        }
-    }
+    let buttons = |all: &[Button]| all.iter().map(|one| one.to_json(field_name)).collect();
+    rest::add_alimtalk_parts(&mut body, alimtalk, field_name, buttons);
 
     Ok(Part {
         channel: "at",
@@ -140,11 +112,7 @@ fn alimtalk_part(settings: &BizPpurioSettings, alimtalk: &Alimtalk) -> Result<Pa
 /// Translates a brand message. A registered template is sent in the vendor's full-text style, so
 /// the request has exactly what the preview shows.
 fn brand_part(settings: &BizPpurioSettings, brand: &Brand) -> Result<Part, Unfit> {
-    let Some(sender_key) = &settings.kakao_channel else {
-        return Err(Unfit::missing_field(format_args!(
-            "a brand message {NEEDS_KAKAO_CHANNEL}"
-        )));
-    };
+    let sender_key = sender_key(settings, "a brand message")?;
     let mut body = json!({"senderkey": sender_key, "message": brand.text, "brandmessagetype": "FREE", "sendtarget": "friend"});
 
     if let Some(code) = &brand.template {

@@ -7,10 +7,10 @@ use std::collections::HashSet;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD_NO_PAD;
 use minijinja::HtmlEscape;
-use percent_encoding::{percent_decode_str, utf8_percent_encode};
+use percent_encoding::percent_decode_str;
 use regex_lite::{Captures, Regex};
 
-use super::template::ENCODED;
+use super::template::percent_encoded;
 use crate::model::content::Number;
 use crate::model::recipient::Region;
 
@@ -26,7 +26,7 @@ fn spellings(text: &str) -> [String; 6] {
     let json = serde_json::Value::from(text).to_string();
     [
         text.to_owned(),
-        utf8_percent_encode(text, ENCODED).to_string(),
+        percent_encoded(text),
         percent_decode_str(text).decode_utf8_lossy().into_owned(),
         json[1..json.len() - 1].to_owned(),
         HtmlEscape(text).to_string(),

@@ -35,8 +35,6 @@ mod webhook;
 
 use std::sync::{Mutex, PoisonError};
 
-use percent_encoding::utf8_percent_encode;
-
 use self::auth::Request;
 use self::encode::{Encoder, borrowed};
 pub(crate) use self::lookup::LookUpSettings;
@@ -44,7 +42,7 @@ use self::lookup_probe::LookupProbe;
 pub(crate) use self::registration::TYPE;
 use self::session::{Renewal, Session, TokenInUse};
 pub(crate) use self::settings::HttpSettings;
-use self::template::ENCODED;
+use self::template::percent_encoded;
 pub(crate) use self::template::url::origin;
 use super::contract::Found;
 use super::link::Link;
@@ -169,7 +167,7 @@ impl Http {
         message_id: &str,
         token: Option<&Secret>,
     ) -> Result<Exchange, String> {
-        let encoded_id = utf8_percent_encode(message_id, ENCODED).to_string();
+        let encoded_id = percent_encoded(message_id);
         let url = &lookup.url_for(&encoded_id);
         // A receiver that deduplicates by `webhook-id` must not take the lookup for the message.
         let id = &format!("lookup-{}-{encoded_id}", clock::wall_ms());

@@ -1,12 +1,11 @@
 //! The OAuth2 client credentials grant (RFC 6749, section 4.4). `session.rs` keeps its token.
 
-use percent_encoding::utf8_percent_encode;
 use serde_json::Value;
 use toml::de::DeValue;
 
 use super::auth::{AUTHORIZATION, identifier};
 use super::session::{self, TokenRequest};
-use super::template::ENCODED;
+use super::template::percent_encoded;
 use crate::adapters::basic_auth;
 use crate::adapters::rest::url_encoded;
 use crate::adapters::token::Issued;
@@ -83,7 +82,10 @@ impl OAuth2 {
         if self.credentials_in_body {
             fields.extend([("client_id", id), ("client_secret", secret)]);
         } else {
-            headers.push((AUTHORIZATION, basic_auth(&encoded(id), &encoded(secret))));
+            headers.push((
+                AUTHORIZATION,
+                basic_auth(&percent_encoded(id), &percent_encoded(secret)),
+            ));
         }
 
         fields.retain(|(_, value)| !value.is_empty());
@@ -105,7 +107,7 @@ impl OAuth2 {
             Some(error) => !matches!(error, "invalid_scope" | "unsupported_grant_type"),
             None => matches!(status, 400 | 401 | 403),
         };
-        let is_changed = |text: &Secret| encoded(text.reveal()) != text.reveal();
+        let is_changed = |text: &Secret| percent_encoded(text.reveal()) != text.reveal();
         let has_changed_credentials = !self.credentials_in_body
             && (is_changed(&self.client_id) || is_changed(&self.client_secret));
 
@@ -117,10 +119,6 @@ impl OAuth2 {
         }
         lack
     }
-}
-
-fn encoded(text: &str) -> String {
-    utf8_percent_encode(text, ENCODED).to_string()
 }
 
 /// The bearer token in a successful response.

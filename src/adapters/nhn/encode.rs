@@ -108,46 +108,24 @@ fn add_parts(recipient: &mut Value, alimtalk: &Alimtalk) -> Result<(), Unfit> {
         ));
     }
 
-    let buttons = |all: &[Button]| {
-        if all.is_empty() {
-            return None;
-        }
-        let numbered = |(at, button): (u32, &Button)| {
-            let mut fields = button.to_json(field_name);
-            fields["ordering"] = at.into();
-            fields
-        };
-        Some((1..).zip(all).map(numbered).collect::<Value>())
+    let numbered = |(at, button): (u32, &Button)| {
+        let mut fields = button.to_json(field_name);
+        fields["ordering"] = at.into();
+        fields
     };
-    let parts = [
-        ("buttons", buttons(&alimtalk.buttons)),
-        ("quickReplies", buttons(&alimtalk.quick_replies)),
-        ("templateTitle", alimtalk.title.as_deref().map(Value::from)),
-        (
-            "templateHeader",
-            alimtalk.header.as_deref().map(Value::from),
-        ),
-        ("templateItem", alimtalk.item_list()),
-        (
-            "templateItemHighlight",
-            alimtalk.highlight.as_ref().map(|item| json!(item)),
-        ),
-        (
-            "templateRepresentLink",
-            alimtalk.link.as_ref().map(|link| link.to_json(field_name)),
-        ),
-    ];
-    for (name, part) in parts {
-        if let Some(part) = part {
-            recipient[name] = part;
-        }
-    }
-
+    let buttons = |all: &[Button]| (1..).zip(all).map(numbered).collect();
+    rest::add_alimtalk_parts(recipient, alimtalk, field_name, buttons);
     Ok(())
 }
 
 fn field_name(neutral: &'static str) -> &'static str {
     match neutral {
+        "quick_replies" => "quickReplies",
+        "title" => "templateTitle",
+        "header" => "templateHeader",
+        "items" => "templateItem",
+        "highlight" => "templateItemHighlight",
+        "link" => "templateRepresentLink",
         "url" => "linkMo",
         "url_pc" => "linkPc",
         "scheme_android" => "schemeAndroid",

@@ -181,13 +181,9 @@ impl Vendor for Nhn {
             ("Content-Type", "application/json;charset=UTF-8"),
             ("X-Secret-Key", app.secret.reveal()),
         ];
-        self.api.submit(
-            prepared.begin_before,
-            &url,
-            &headers,
-            &prepared.body,
-            |answer| decode::outcome(app.product, request.has_fallback(), answer),
-        )
+        self.api.submit(&url, &headers, prepared, |answer| {
+            decode::outcome(app.product, request.has_fallback(), answer)
+        })
     }
 
     fn probe(&self) -> Result<String, String> {

@@ -1,14 +1,12 @@
 //! A destination's HTTP client: one POST per message, and GET requests for everything else.
 
 use std::fmt::Display;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use percent_encoding::utf8_percent_encode;
-
-use crate::adapters::http::template::ENCODED;
+use crate::adapters::http::template::percent_encoded;
 use crate::adapters::link::Link;
 use crate::adapters::{
-    DestinationSettings, NoReports, answer_of, is_denial, redirected, refusal_code,
+    DestinationSettings, NoReports, Prepared, answer_of, is_denial, redirected, refusal_code,
 };
 use crate::model::message::{Outcome, Reply};
 use crate::model::reason::{Reason, ReasonCode};
@@ -58,13 +56,14 @@ impl Api {
     /// Makes the single POST for a message. `read` classifies a complete response.
     pub(crate) fn submit(
         &self,
-        begin_before: Option<Instant>,
         url: &str,
         headers: &[(&str, &str)],
-        body: &[u8],
+        request: &Prepared,
         read: impl FnOnce(&Answer) -> Outcome,
     ) -> Reply {
-        let (exchange, timing) = self.client.post_before(begin_before, url, headers, body);
+        let (exchange, timing) =
+            self.client
+                .post_before(request.begin_before, url, headers, &request.body);
         let is_from_api = matches!(&exchange, Exchange::Answered(answer) if answer.status < 500);
 
         let classify = |answer: &Answer| {
@@ -150,6 +149,6 @@ pub(crate) fn unexpected(problem: impl Display) -> NoReports {
 pub(crate) fn url_encoded(fields: &[(&str, &str)]) -> String {
     let fields = fields
         .iter()
-        .map(|(name, value)| format!("{name}={}", utf8_percent_encode(value, ENCODED)));
+        .map(|(name, value)| format!("{name}={}", percent_encoded(value)));
     fields.collect::<Vec<_>>().join("&")
 }

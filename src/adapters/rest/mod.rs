@@ -8,13 +8,13 @@ pub(super) mod keys;
 pub(super) mod testing;
 
 use jiff::Timestamp;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 pub(super) use self::api::{Api, query_failed, unexpected, url_encoded};
 pub(super) use self::codes::{CodeMeaning, Refusal, Refusals, Results, accepted, code, unclear};
 use super::contract::{Found, WebhookError, WebhookRequest};
 use super::{NoReports, Prepared, Unfit, short_text};
-use crate::model::content::{Neutral, Number};
+use crate::model::content::{Alimtalk, Button, Neutral, Number};
 use crate::model::message::MessageId;
 use crate::model::reason::{NEEDS_KAKAO_CHANNEL, ReasonCode};
 use crate::model::recipient::Region;
@@ -83,6 +83,33 @@ pub(super) fn message_id(value: &Value) -> Option<MessageId> {
     short_text(value).map(MessageId::new)
 }
 
+/// Adds an Alimtalk's optional parts to `body`. `field_name` gives the vendor's name for a part or
+/// a field, and `buttons` encodes a list of buttons.
+pub(super) fn add_alimtalk_parts(
+    body: &mut Value,
+    alimtalk: &Alimtalk,
+    field_name: fn(&'static str) -> &'static str,
+    buttons: impl Fn(&[Button]) -> Value,
+) {
+    let unless_empty = |all: &[Button]| (!all.is_empty()).then(|| buttons(all));
+    let highlight = alimtalk.highlight.as_ref().map(|item| json!(item));
+    let link = alimtalk.link.as_ref().map(|link| link.to_json(field_name));
+
+    for (name, part) in [
+        ("buttons", unless_empty(&alimtalk.buttons)),
+        ("quick_replies", unless_empty(&alimtalk.quick_replies)),
+        ("title", alimtalk.title.as_deref().map(Value::from)),
+        ("header", alimtalk.header.as_deref().map(Value::from)),
+        ("items", alimtalk.item_list()),
+        ("highlight", highlight),
+        ("link", link),
+    ] {
+        if let Some(part) = part {
+            body[field_name(name)] = part;
+        }
+    }
+}
+
 /// The error for a part that the vendor does not support. `part` begins with its name in the
 /// payload's `alimtalk`.
 pub(super) fn cannot_carry(vendor: &str, part: impl std::fmt::Display) -> Unfit {
@@ -93,7 +120,7 @@ pub(super) fn cannot_carry(vendor: &str, part: impl std::fmt::Display) -> Unfit 
 pub(super) fn refuse_fields(
     vendor: &str,
     part: &str,
-    buttons: &[crate::model::content::Button],
+    buttons: &[Button],
     fields: &[&str],
 ) -> Result<(), Unfit> {
     for (index, button) in buttons.iter().enumerate() {

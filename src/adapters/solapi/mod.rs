@@ -117,13 +117,7 @@ impl Vendor for Solapi {
             ("Content-Type", "application/json"),
             ("Authorization", &authorization),
         ];
-        self.api.submit(
-            prepared.begin_before,
-            &url,
-            &headers,
-            &prepared.body,
-            decode::outcome,
-        )
+        self.api.submit(&url, &headers, prepared, decode::outcome)
     }
 
     fn probe(&self) -> Result<String, String> {

@@ -58,20 +58,19 @@ impl Vendor for Twilio {
         let time_left = sending
             .deliver_before
             .map(|deadline| deadline.saturating_duration_since(clock::mono()));
-        let body = encode::with_validity(&prepared.body, time_left);
+        let request = Prepared {
+            body: encode::with_validity(&prepared.body, time_left),
+            headers: Vec::new(),
+            begin_before: prepared.begin_before,
+        };
 
+        let url = self.url("Messages.json");
         let authorization = encode::authorization(&self.settings);
         let headers = [
             ("Content-Type", "application/x-www-form-urlencoded"),
             ("Authorization", &authorization),
         ];
-        self.api.submit(
-            prepared.begin_before,
-            &self.url("Messages.json"),
-            &headers,
-            &body,
-            decode::outcome,
-        )
+        self.api.submit(&url, &headers, &request, decode::outcome)
     }
 
     fn probe(&self) -> Result<String, String> {

@@ -23,7 +23,7 @@ fn encode_as(id: &str, recipient: &str, payload: &str) -> Result<Value, String> 
         ..Message::for_tests(id)
     };
     body(&settings, &message)
-        .map(|bytes| serde_json::from_slice(&bytes).expect("JSON"))
+        .map(|text| serde_json::from_str(&text).expect("JSON"))
         .map_err(|unfit| unfit.reason)
 }
 

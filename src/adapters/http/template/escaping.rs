@@ -1,14 +1,18 @@
 //! The formats that a template can render. Each escapes inserted values in its own way.
 
-use percent_encoding::{AsciiSet, NON_ALPHANUMERIC};
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
 /// Characters to percent-encode in a form or URL. Unreserved ones are exempt, because some servers
 /// do not decode them.
-pub(crate) const ENCODED: &AsciiSet = &NON_ALPHANUMERIC
+const ENCODED: &AsciiSet = &NON_ALPHANUMERIC
     .remove(b'-')
     .remove(b'.')
     .remove(b'_')
     .remove(b'~');
+
+pub(crate) fn percent_encoded(text: &str) -> String {
+    utf8_percent_encode(text, ENCODED).to_string()
+}
 
 /// The part of a request that a template renders, and for a body, its format.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

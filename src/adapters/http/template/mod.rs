@@ -38,9 +38,8 @@ use minijinja::value::Rest;
 use minijinja::{
     AutoEscape, Environment, Error, ErrorKind, HtmlEscape, State, UndefinedBehavior, Value,
 };
-use percent_encoding::utf8_percent_encode;
 
-pub(crate) use self::escaping::{ENCODED, Target};
+pub(crate) use self::escaping::{Target, percent_encoded};
 use self::filters::Setup;
 use self::marks::{Kind, MARKS};
 use self::multipart::Parts;
@@ -337,9 +336,7 @@ impl Template {
                 what
             }),
             Target::Json | Target::Plain => Ok(marks::unmarked(marked)),
-            Target::Form => Ok(each_value(|value| {
-                utf8_percent_encode(value, ENCODED).to_string()
-            })),
+            Target::Form => Ok(each_value(percent_encoded)),
             Target::Html => Ok(each_value(|value| HtmlEscape(value).to_string())),
             Target::Xml => xml::finish(marked),
             Target::Multipart => self.parts.finish(marked),

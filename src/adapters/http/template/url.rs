@@ -6,9 +6,9 @@
 use std::ops::Range;
 
 use http::Uri;
-use percent_encoding::{percent_decode_str, utf8_percent_encode};
+use percent_encoding::percent_decode_str;
 
-use super::escaping::ENCODED;
+use super::escaping::percent_encoded;
 use super::marks::{END, Kind, TEXT, mark, pieces};
 
 /// Servers refuse longer request lines, often with a status that no rule lists.
@@ -30,10 +30,7 @@ pub(super) fn encode_values(marked: &str) -> String {
     String::from_iter(pieces(marked).map(|piece| match piece.kind {
         Kind::Literal => piece.text.into_owned(),
         Kind::Encoded => mark(Kind::Text, &piece.text),
-        Kind::Text | Kind::Scalar => {
-            let encoded = utf8_percent_encode(&piece.text, ENCODED);
-            mark(Kind::Text, &encoded.to_string())
-        }
+        Kind::Text | Kind::Scalar => mark(Kind::Text, &percent_encoded(&piece.text)),
     }))
 }
 

@@ -2,10 +2,9 @@
 
 use minijinja::value::{Kwargs, Rest, Value, ValueKind, ValueOrKwargs, from_args};
 use minijinja::{Error, State, filters};
-use percent_encoding::utf8_percent_encode;
 
 use super::{Setup, as_text, checked};
-use crate::adapters::http::template::escaping::{ENCODED, Target};
+use crate::adapters::http::template::escaping::{Target, percent_encoded};
 use crate::adapters::http::template::marks::{Kind, mark};
 use crate::adapters::http::template::refusal::BadInput;
 use crate::adapters::http::template::stand_ins;
@@ -24,7 +23,7 @@ pub(super) fn urlencode(setup: Setup) -> impl Fn(Value) -> Result<Value, Error> 
         }
 
         let text = printable(&value, target)?.to_string();
-        let encoded = utf8_percent_encode(&text, ENCODED).to_string();
+        let encoded = percent_encoded(&text);
         Ok(match target {
             // A digest needs the encoded text, and the mark keeps it from being encoded again.
             Target::Url | Target::Form => Value::from_safe_string(mark(Kind::Encoded, &encoded)),
