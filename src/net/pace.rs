@@ -156,16 +156,21 @@ const UNIX_MS_MIN: f64 = 1e12;
 /// clock.
 fn parse_reset(text: &str, answer: &Answer) -> Option<Duration> {
     let number: f64 = text.parse().ok()?;
-    if !(UNIX_S_MIN..1e15).contains(&number) {
-        return seconds(text);
+    match unix_ms(number) {
+        Some(at_ms) if number < 1e15 => Some(wait_until(at_ms, their_now_ms(answer))),
+        _ => seconds(text),
     }
+}
 
-    let at_ms = if number < UNIX_MS_MIN {
-        number * 1e3
+/// Reads a Unix time in seconds or in milliseconds. `None` if the number is too small to be one.
+pub(crate) fn unix_ms(number: f64) -> Option<i64> {
+    if number >= UNIX_MS_MIN {
+        Some(number as i64)
+    } else if number >= UNIX_S_MIN {
+        Some((number * 1_000.0) as i64)
     } else {
-        number
-    };
-    Some(wait_until(at_ms as i64, their_now_ms(answer)))
+        None
+    }
 }
 
 fn seconds(text: &str) -> Option<Duration> {

@@ -105,10 +105,7 @@ fn template(section: &Section<'_>) -> Template {
         .iter()
         .any(|key| section.has(key));
     if !has_content {
-        section.missing(
-            "text",
-            "is missing; for example: text = \"Order #{no} is ready.\"",
-        );
+        section.missing_like("text", "\"Order #{no} is ready.\"");
     }
     if section.has("alimtalk") && section.has("brand") {
         section.problem(

@@ -40,7 +40,7 @@ impl LimitSettings {
     }
 }
 
-/// A maximum number of messages per minute, hour or day, such as `20/d`.
+/// A maximum number of messages per unit of time, such as `20/d`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Quota {
     pub(crate) messages: u32,
@@ -50,9 +50,13 @@ pub(crate) struct Quota {
 
 impl Quota {
     fn parse(text: &str) -> Option<Self> {
+        Self::with_units(text, ["m", "h", "d"])
+    }
+
+    pub(super) fn with_units(text: &str, units: [&'static str; 3]) -> Option<Self> {
         let (messages, unit) = text.split_once('/')?;
         let messages = messages.parse().ok().filter(|messages| *messages > 0)?;
-        let unit = ["m", "h", "d"].into_iter().find(|known| *known == unit)?;
+        let unit = units.into_iter().find(|known| *known == unit)?;
         Some(Self {
             messages,
             window: parse_duration(&format!("1{unit}"))?,

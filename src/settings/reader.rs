@@ -216,7 +216,7 @@ impl<'a> Section<'a> {
         read: impl Fn(&DeValue<'_>) -> Result<T, String>,
     ) -> T {
         if !self.has(key) {
-            self.missing(key, format!("is missing; for example: {key} = {example}"));
+            self.missing_like(key, example);
         }
         self.optional(key, "", read).unwrap_or_default()
     }
@@ -425,6 +425,11 @@ impl<'a> Section<'a> {
         if !may_be_unparsed {
             self.problem(key, what);
         }
+    }
+
+    /// Like [`Self::missing`], with an example of the value as the advice.
+    pub(crate) fn missing_like(&self, key: &str, example: &str) {
+        self.missing(key, format!("is missing; for example: {key} = {example}"));
     }
 
     fn place(&self, key: &str) -> String {

@@ -9,6 +9,7 @@ use jiff::civil::Time;
 use jiff::tz::TimeZone;
 use toml::de::DeValue;
 
+use super::limits::Quota;
 use super::reader::{nearest, wrong};
 use crate::base::clock::zone_named;
 
@@ -23,38 +24,23 @@ pub fn parse_duration(text: &str) -> Option<Duration> {
 
 /// A maximum request rate: `20/s`, `100/m` or `1/h`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Rate {
-    requests: u32,
-    unit: char,
-}
+pub struct Rate(Quota);
 
 impl Rate {
     fn parse(text: &str) -> Option<Self> {
-        let (requests, unit) = text.split_once('/')?;
-        let requests = requests
-            .parse()
-            .ok()
-            .filter(|requests| (1..=10_000).contains(requests))?;
-        let unit = ['s', 'm', 'h']
-            .into_iter()
-            .find(|known| unit == known.to_string())?;
-        Some(Self { requests, unit })
+        let quota = Quota::with_units(text, ["s", "m", "h"])?;
+        (quota.messages <= 10_000).then_some(Self(quota))
     }
 
     /// The minimum interval between the starts of two requests.
     pub fn gap(self) -> Duration {
-        let unit_s = match self.unit {
-            's' => 1,
-            'm' => 60,
-            _ => 3_600,
-        };
-        Duration::from_secs(unit_s) / self.requests
+        self.0.window / self.0.messages
     }
 }
 
 impl std::fmt::Display for Rate {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "{}/{}", self.requests, self.unit)
+        self.0.fmt(f)
     }
 }
 

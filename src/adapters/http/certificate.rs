@@ -28,14 +28,8 @@ impl CertificateSettings {
 
         if section.are_sound(&["client_cert", "client_key"]) {
             match (&path, &key) {
-                (Some(_), None) => section.missing(
-                    "client_key",
-                    "is missing; for example: client_key = \"file:client.key\"",
-                ),
-                (None, Some(_)) => section.missing(
-                    "client_cert",
-                    "is missing; for example: client_cert = \"client.pem\"",
-                ),
+                (Some(_), None) => section.missing_like("client_key", "\"file:client.key\""),
+                (None, Some(_)) => section.missing_like("client_cert", "\"client.pem\""),
                 _ => {}
             }
         }

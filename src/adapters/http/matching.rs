@@ -147,7 +147,7 @@ impl Rules {
                 || table.has("matches")
                 || (kind.retries_without_limit() && section.has(key));
             if needs_status && !table.has("status") {
-                table.missing("status", "is missing; for example: status = [200]");
+                table.missing_like("status", "[200]");
             }
 
             let parts = read_rule(&table, default_statuses);

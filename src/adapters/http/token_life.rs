@@ -12,17 +12,13 @@ use serde_json::Value;
 
 use crate::adapters::short_text;
 use crate::base::text::pattern::{captures, is_match};
-use crate::net::pace::http_date_ms;
+use crate::net::pace::{http_date_ms, unix_ms};
 
 const DEFAULT_LIFE: Duration = Duration::from_secs(3_600);
 const LIFE_MAX: Duration = Duration::from_secs(86_400);
 
 /// A smaller number without a unit may be minutes, hours or days.
 const BARE_SECONDS_MIN: f64 = 60.0;
-/// A number from here on is a Unix time in seconds, and not a duration.
-const UNIX_SECONDS_MIN: f64 = 1e9;
-/// A number from here on is a Unix time in milliseconds.
-const UNIX_MS_MIN: f64 = 1e12;
 /// The zones in which a time without an offset is read. The earliest reading that is ahead counts.
 const ZONES: [Offset; 2] = [Offset::UTC, Offset::constant(9)];
 
@@ -130,16 +126,6 @@ fn ends_ms(text: &str) -> Vec<i64> {
     match exact.or_else(|| http_date_ms(text)) {
         Some(end_ms) => vec![end_ms],
         None => in_each_zone(text.replace('/', "-").parse().ok()),
-    }
-}
-
-fn unix_ms(number: f64) -> Option<i64> {
-    if number >= UNIX_MS_MIN {
-        Some(number as i64)
-    } else if number >= UNIX_SECONDS_MIN {
-        Some((number * 1_000.0) as i64)
-    } else {
-        None
     }
 }
 

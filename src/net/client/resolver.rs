@@ -114,26 +114,20 @@ impl CachedResolver {
         }
 
         let (_, lookup_finished) = &*self.shared;
-        loop {
-            let entry = names.entry(name.to_owned()).or_default();
-            let left = deadline.saturating_duration_since(Instant::now());
-            let has_finished = entry.lookups_done != done_before;
+        let left = deadline.saturating_duration_since(Instant::now());
+        let (names, _) = lookup_finished
+            .wait_timeout_while(names, left, |names| names[name].lookups_done == done_before)
+            .unwrap_or_else(PoisonError::into_inner);
 
-            if has_finished || left.is_zero() {
-                if let Some(addresses) = entry.younger_than(USABLE) {
-                    return Some(Ok(addresses.to_vec()));
-                }
-                if has_finished {
-                    let error = entry.last_error.clone();
-                    return Some(Err(error.unwrap_or_else(|| "no address".to_owned())));
-                }
-                return None;
-            }
-
-            (names, _) = lookup_finished
-                .wait_timeout(names, left)
-                .unwrap_or_else(PoisonError::into_inner);
+        let entry = &names[name];
+        if let Some(addresses) = entry.younger_than(USABLE) {
+            return Some(Ok(addresses.to_vec()));
         }
+        if entry.lookups_done == done_before {
+            return None;
+        }
+        let error = entry.last_error.as_deref().unwrap_or("no address");
+        Some(Err(error.to_owned()))
     }
 
     /// Starts a thread that looks the name up, stores the result and wakes the waiters.
@@ -186,11 +180,7 @@ impl Resolver for CachedResolver {
             .zip(uri.authority())
             .and_then(|(scheme, authority)| DefaultResolver::host_and_port(scheme, authority))
             .ok_or_else(|| Error::BadUri(String::new()))?;
-        let wait = if timeout.after.is_not_happening() {
-            WAIT_MAX
-        } else {
-            (*timeout.after).min(WAIT_MAX)
-        };
+        let wait = (*timeout.after).min(WAIT_MAX);
 
         let found = match self.addresses(&name, Instant::now() + wait) {
             Some(Ok(found)) => found,
