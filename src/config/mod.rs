@@ -148,11 +148,9 @@ impl SettingsError {
 }
 
 fn in_lines(path: &Path, problems: &[Problem]) -> String {
-    let line = |Problem {
-                    line, place, what, ..
-                }: &Problem| {
-        let text = format!("{place} {what}");
-        format!("{}:{line}: {}", path.display(), text.trim_start())
+    let line = |problem: &Problem| {
+        let text = format!("{} {}", problem.place, problem.what);
+        format!("{}:{}: {}", path.display(), problem.line, text.trim_start())
     };
     problems.iter().map(line).collect::<Vec<_>>().join("\n")
 }

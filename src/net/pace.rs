@@ -219,10 +219,8 @@ mod tests {
             .map(|(name, value)| (name.to_string(), value.to_string()))
             .collect();
         Answer {
-            status: 429,
-            body: Vec::new(),
-            framed: true,
             headers,
+            ..Answer::for_tests(429, "")
         }
     }
 

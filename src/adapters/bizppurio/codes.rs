@@ -137,10 +137,7 @@ pub(super) fn rows() -> Vec<CodeRow> {
 
 /// Finds a code in [`CODES`].
 pub(crate) fn look_up(code: u16) -> Option<&'static Code> {
-    CODES
-        .binary_search_by_key(&code, |row| row.code)
-        .ok()
-        .map(|index| &CODES[index])
+    CODES.iter().find(|row| row.code == code)
 }
 
 #[cfg(test)]

@@ -32,13 +32,6 @@ pub(super) fn limits(abroad: bool) -> Limits {
     }
 }
 
-/// Whether a body is the message itself or one of its fallbacks.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Role {
-    Main,
-    Fallback,
-}
-
 /// Maximum length of a subject, in EUC-KR.
 pub(super) const SUBJECT_BYTES_MAX: usize = 64;
 const FILES_MAX: usize = 3;
@@ -47,7 +40,11 @@ const SENDER_KEY_CHARS_MAX: usize = 40;
 
 /// Checks the body of the main channel, `kind`.
 pub(super) fn check(kind: &str, part: &Map<String, Value>, abroad: bool) -> Result<(), Unfit> {
-    check_channel(kind, part, abroad, Role::Main)
+    check_without_files(kind, part, abroad)?;
+    if kind == "mms" {
+        files(part)?;
+    }
+    Ok(())
 }
 
 /// Checks a fallback's body. The vendor's older pages use `mms` for a long text, so it needs no
@@ -57,7 +54,12 @@ pub(super) fn check_fallback(
     part: &Map<String, Value>,
     abroad: bool,
 ) -> Result<(), Unfit> {
-    check_channel(kind, part, abroad, Role::Fallback)
+    let checked = if part.contains_key("file") {
+        check(kind, part, abroad)
+    } else {
+        check_without_files(kind, part, abroad)
+    };
+    checked
         .map_err(|unfit| Unfit::new(unfit.reason.replacen(kind, &format!("recontent.{kind}"), 1)))
 }
 
@@ -75,12 +77,7 @@ pub(super) fn check_reused_as_sms(main: &Map<String, Value>, abroad: bool) -> Re
     }
 }
 
-fn check_channel(
-    kind: &str,
-    part: &Map<String, Value>,
-    abroad: bool,
-    role: Role,
-) -> Result<(), Unfit> {
+fn check_without_files(kind: &str, part: &Map<String, Value>, abroad: bool) -> Result<(), Unfit> {
     match kind {
         "sms" => {
             let message = required(kind, part, "message")?;
@@ -96,9 +93,6 @@ fn check_channel(
             if let Some(subject) = text(part, "subject")? {
                 let what = format!("{kind} subject");
                 check_bytes(&what, subject, SUBJECT_BYTES_MAX, abroad)?;
-            }
-            if kind == "mms" {
-                files(part, role)?;
             }
             Ok(())
         }
@@ -190,9 +184,8 @@ fn buttons(
     Ok(())
 }
 
-fn files(part: &Map<String, Value>, role: Role) -> Result<(), Unfit> {
+fn files(part: &Map<String, Value>) -> Result<(), Unfit> {
     let files = match part.get("file") {
-        None if role == Role::Fallback => return Ok(()),
         // The vendor answers 3014 to an empty list.
         None => &[][..],
         Some(Value::Array(files)) => files,

@@ -139,10 +139,8 @@ mod tests {
 
     fn said(status: u16, body: &str, framed: bool) -> String {
         let answer = Answer {
-            status,
-            body: body.into(),
             framed,
-            headers: Vec::new(),
+            ..Answer::for_tests(status, body)
         };
         let outcome = message(&answer, REFERENCE);
         let said = match outcome.clone() {

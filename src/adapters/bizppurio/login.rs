@@ -151,12 +151,7 @@ mod tests {
     }
 
     fn login(status: u16, body: &str) -> Result<String, Outcome> {
-        let answer = Answer {
-            status,
-            body: body.into(),
-            framed: true,
-            headers: Vec::new(),
-        };
+        let answer = Answer::for_tests(status, body);
         match read_login(&answer, Timing::default()) {
             Ok(issued) => Ok(issued.token.reveal().to_owned()),
             Err(reply) => Err(reply.outcome),

@@ -169,10 +169,8 @@ mod tests {
             (200, "<html>", true, false, false),
         ] {
             let answer = Answer {
-                status,
-                body: body.into(),
                 framed,
-                headers: Vec::new(),
+                ..Answer::for_tests(status, body)
             };
             let (result, class) = read(&answer, &[]);
             let token = class == Some(Class::TokenInvalid);

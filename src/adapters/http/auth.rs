@@ -163,13 +163,6 @@ impl Scheme {
         }
     }
 
-    pub(super) fn login(&self) -> Option<&Login> {
-        match self.grant()? {
-            Grant::Login(login) => Some(login),
-            Grant::OAuth2(_) => None,
-        }
-    }
-
     /// The credentials that a response must not show.
     pub(super) fn secrets(&self) -> Vec<String> {
         let secret = match self {

@@ -10,6 +10,7 @@ use super::address::{self, NO_METHOD};
 use super::auth::Scheme;
 use super::certificate::CertificateSettings;
 use super::headers::{Headers, Written, header_name_or_none, media_type};
+use super::login::Login;
 use super::lookup::LookUpSettings;
 use super::matching::{RuleKind, RuleSet, Rules};
 use super::rule_syntax::json_pointer;
@@ -161,6 +162,13 @@ impl HttpSettings {
         self.auth.iter().find_map(Scheme::grant)
     }
 
+    pub(super) fn login(&self) -> Option<&Login> {
+        self.auth.iter().find_map(|scheme| match scheme.grant()? {
+            Grant::Login(login) => Some(&**login),
+            Grant::OAuth2(_) => None,
+        })
+    }
+
     /// The schemes that add their own headers. A login does not if a template places its token.
     pub(super) fn schemes_with_headers(&self) -> impl Iterator<Item = &Scheme> {
         let adds_headers = |one: &&Scheme| one.grant().is_none() || !self.uses("request.token");
@@ -229,7 +237,7 @@ impl HttpSettings {
                 "is \"neutral\", which requires a body or url template with {{ text }}",
             );
         }
-        if !self.secrets.is_empty() && !self.auth.iter().any(|one| one.login().is_some()) {
+        if !self.secrets.is_empty() && self.login().is_none() {
             section.problem(
                 "secrets",
                 "requires a body, url or header template with {{ secrets.NAME }}",

@@ -280,12 +280,10 @@ mod tests {
     #[test]
     fn a_rejection_by_a_proxy_proves_no_token_and_any_401_drops_it() {
         let settings = crate::adapters::http::tests::settings("https://d.example", "");
-        let answer = crate::net::client::Answer {
-            status: 400,
-            body: "<html><title>400 The SSL certificate error</title>".into(),
-            framed: true,
-            headers: Vec::new(),
-        };
+        let answer = crate::net::client::Answer::for_tests(
+            400,
+            "<html><title>400 The SSL certificate error</title>",
+        );
         let by_proxy = crate::adapters::http::rules::read(&settings, &answer);
         assert!(matches!(
             &by_proxy,

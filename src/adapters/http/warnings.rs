@@ -1,7 +1,7 @@
 //! Settings of `type = "http"` that are valid, but do not do what they seem to. No text here quotes
 //! a secret or a URL.
 
-use super::auth::Scheme;
+use super::login::Login;
 use super::matching::RuleKind;
 use super::template::warnings::{about, about_literal, urlencodes_twice};
 use super::template::{Input, Recognised, Scope, Target, Template};
@@ -90,7 +90,7 @@ fn literal_braces(settings: &HttpSettings, url: &str) -> Vec<String> {
         texts.push((format!("the header {name}"), text, Target::Header, scope));
     }
 
-    if let Some(login) = settings.auth.iter().find_map(Scheme::login) {
+    if let Some(login) = settings.login() {
         let scope = Scope {
             input: Input::Login,
             ..scope
@@ -128,7 +128,7 @@ fn literal_braces(settings: &HttpSettings, url: &str) -> Vec<String> {
 }
 
 fn misread_bodies(settings: &HttpSettings) -> Vec<String> {
-    let login = settings.auth.iter().find_map(Scheme::login);
+    let login = settings.login();
     let of_login = login.and_then(|login| login.templates().find(|one| one.target().is_body()));
 
     let mut warnings = Vec::new();
@@ -143,11 +143,7 @@ fn misread_bodies(settings: &HttpSettings) -> Vec<String> {
 }
 
 fn encoded_twice(settings: &HttpSettings) -> Vec<String> {
-    let of_login = settings
-        .auth
-        .iter()
-        .filter_map(Scheme::login)
-        .flat_map(|login| login.templates());
+    let of_login = settings.login().into_iter().flat_map(Login::templates);
 
     let mut warnings = Vec::new();
     for template in settings.templates().chain(of_login) {

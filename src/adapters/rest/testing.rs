@@ -6,12 +6,7 @@ use crate::model::message::Outcome;
 use crate::net::client::Answer;
 
 pub(crate) fn answer(status: u16, body: &Value) -> Answer {
-    Answer {
-        status,
-        body: body.to_string().into_bytes(),
-        framed: true,
-        headers: Vec::new(),
-    }
+    Answer::for_tests(status, &body.to_string())
 }
 
 /// The variant's name, or the kind of a message that was not sent.

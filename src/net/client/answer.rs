@@ -23,6 +23,17 @@ pub struct Answer {
 }
 
 impl Answer {
+    /// A complete response without headers.
+    #[cfg(test)]
+    pub(crate) fn for_tests(status: u16, body: &str) -> Self {
+        Self {
+            status,
+            body: body.into(),
+            framed: true,
+            headers: Vec::new(),
+        }
+    }
+
     /// The body as JSON. Without framing, only an object or array counts, because a number could be
     /// truncated.
     pub fn json(&self) -> Option<Value> {

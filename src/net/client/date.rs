@@ -153,10 +153,8 @@ mod tests {
             ("http://localhost", 200, None),
         ] {
             let answer = Answer {
-                status,
-                body: Vec::new(),
-                framed: true,
                 headers: vec![("date".into(), "Thu, 01 Jan 1970 00:00:01 GMT".into())],
+                ..Answer::for_tests(status, "")
             };
             let testimony = date_of(&answer, Role::Destination).zip(client.witness(url));
             let expected = expected.map(|server| (1_000, server.to_owned()));
@@ -170,10 +168,8 @@ mod tests {
 
         for (agrees, header, remembered) in [(true, "age", 0), (true, "a", 1), (false, "a", 0)] {
             let answer = Answer {
-                status: 200,
-                body: Vec::new(),
-                framed: true,
                 headers: vec![(header.into(), "0".into())],
+                ..Answer::for_tests(200, "")
             };
             assert!(client.has_news("https://a.example/", &answer, agrees));
             assert_eq!(client.agreeing.lock().unwrap().len(), remembered);

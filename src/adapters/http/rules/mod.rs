@@ -21,7 +21,7 @@
 use super::HttpSettings;
 use super::body::Body;
 use super::matching::{Matched, RuleKind, RuleSet, may_hide_refusal};
-use crate::adapters::{not_sent, refusal_code};
+use crate::adapters::{is_denial, not_sent, refusal_code};
 use crate::base::text::identifier;
 use crate::base::text::pattern::is_match;
 use crate::model::message::{NotSentKind, Outcome};
@@ -184,10 +184,7 @@ pub(super) fn explain(settings: &HttpSettings, answer: &Answer) -> String {
     let verdict = match read(settings, answer) {
         Outcome::Accepted { .. } => RuleKind::Accepted,
         Outcome::Rejected { .. } => RuleKind::Rejected,
-        Outcome::NotSent {
-            kind: NotSentKind::Denied,
-            ..
-        } => RuleKind::Denied,
+        outcome if is_denial(&outcome) => RuleKind::Denied,
         Outcome::NotSent { .. } if throttled.is_match(answer.status, &body) => RuleKind::Throttled,
         Outcome::NotSent { .. } => RuleKind::NotSent,
         Outcome::Unknown { reason, .. } => return format!("none ({})", reason::detail(&reason)),
