@@ -72,8 +72,8 @@ pub mod net {
 
 pub mod operations {
     pub use crate::cli::reach::ask_agent;
+    pub use crate::ingest::json::message as read_lines;
     pub use crate::operations::access::who::this_user;
-    pub use crate::operations::messages::intake::lines::read as read_lines;
     pub use crate::operations::text::moment::{Towards, moment};
     pub use crate::operations::{
         Action, AddOptOuts, Change, Enqueue, Fate, Filter, GetStatus, Ledger, ListOptOuts,

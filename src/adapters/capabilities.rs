@@ -54,11 +54,9 @@ pub(crate) struct Capabilities {
     pub idempotency: Option<Idempotency>,
 }
 
-/// The channels on which a destination can send a vendor-neutral payload.
+/// The channels on which a destination can send a vendor-neutral payload, besides SMS and LMS.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct NeutralChannels {
-    /// SMS and LMS.
-    pub text: bool,
     pub alimtalk: bool,
     pub brand: bool,
 }

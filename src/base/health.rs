@@ -15,38 +15,16 @@ const SHOWN_FOR: Duration = Duration::from_secs(120);
 /// The cause recorded for a panic. The panic's own message could quote a customer's text.
 pub(crate) const CRASHED: &str = "it crashed. This is a bug: please report it with the agent's log";
 
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(crate) enum Thread {
-    Dispatcher,
-    Relay,
-    Worker,
-    Alert,
-    Api,
-    Maintenance,
-    Events,
-}
-
-impl Thread {
-    pub(crate) const ALL: [Self; 7] = [
-        Self::Dispatcher,
-        Self::Relay,
-        Self::Worker,
-        Self::Alert,
-        Self::Api,
-        Self::Maintenance,
-        Self::Events,
-    ];
-
-    pub(crate) fn name(self) -> &'static str {
-        match self {
-            Self::Dispatcher => "dispatcher",
-            Self::Relay => "relay",
-            Self::Worker => "worker",
-            Self::Alert => "alert",
-            Self::Api => "api",
-            Self::Maintenance => "maintenance",
-            Self::Events => "events",
-        }
+super::named::named_enum! {
+    /// A kind of thread.
+    Thread {
+        Dispatcher = "dispatcher",
+        Relay = "relay",
+        Worker = "worker",
+        Alert = "alert",
+        Api = "api",
+        Maintenance = "maintenance",
+        Events = "events",
     }
 }
 
@@ -59,7 +37,7 @@ pub(crate) struct Failure {
 
 impl Failure {
     pub(crate) fn headline(&self) -> String {
-        format!("The {} thread failed", self.thread.name())
+        format!("The {} thread failed", self.thread.as_str())
     }
 
     fn is_recent(&self) -> bool {

@@ -15,11 +15,11 @@ use super::print::{self, outln};
 use crate::base::clock;
 use crate::base::text::shell;
 use crate::config::{SAMPLE_PASSWORD_FILE, Settings, sample};
+use crate::ingest::json;
 use crate::model::condition::DestinationCondition;
 use crate::model::lifecycle::Status;
 use crate::operations::maintenance::init::{Owner, cannot, init_for};
 use crate::operations::messages::intake::enqueue::Put;
-use crate::operations::messages::intake::lines;
 use crate::operations::{AddOptOuts, Enqueue, Kind, Operator, Refusal, Request, Show};
 use crate::service::agent::Agent;
 use crate::store::inbox;
@@ -188,7 +188,7 @@ fn send(operator: &Operator, vendor: &Sandbox) -> Result<Vec<Row>, Refusal> {
 
     let message = |(at, (_, recipient, _)): (usize, &(&str, &str, Status))| {
         let payload = r#"{"text":"Hello from the demo"}"#;
-        lines::read(&format!(
+        json::message(&format!(
             r#"{{"dedup_key":"DEMO:{at}","kind":"DEMO","recipient":"{recipient}","payload":{payload}}}"#
         ))
     };

@@ -15,13 +15,7 @@ use crate::operations::{Refusal, Resend};
 #[command(after_help = "\
 A message is resent only if the vendor has rejected it, or has reported a final failure on every channel.
 The resent copy has the original's key followed by #resend, so repeating the command adds nothing.
-A bulk command skips invalid numbers, messages with a newer waiting version, those whose original was cancelled with a job's first run, \
-and those of a destination with bulk_resend = false.
-It also skips messages that would have expired by now, or that a bulk cancellation has matched,
-and those whose number has had the same text since, or will within a day.
-Resent copies of a bulk command keep the age of their originals, for quiet_hours and max_age.
-If the account had no credit, and a fallback text has no report, a terminal asks whether to resend that message too. \
---yes never answers that prompt.
+A bulk command skips some messages, such as those with a correction, and says why. docs/reference/actions.md has the rules.
 
 Examples:
   onceward resend ORDER_READY:7

@@ -42,7 +42,6 @@ use crate::settings::reader::{Notes, Section};
 pub(crate) use crate::settings::secret::Reference;
 pub use crate::settings::secret::Secret;
 use crate::settings::secret::{Reading, Secrets};
-pub(crate) use crate::settings::sections::SharedDatabase;
 pub use crate::settings::sections::SourceSettings;
 pub(crate) use crate::settings::sections::{
     AgentSettings, AlertSettings, ListenSettings, RelaySettings, RetentionSettings, RetrySettings,

@@ -152,7 +152,6 @@ impl Server {
         let rules = Rules {
             policy: Arc::new(Policy::new(&self.settings)),
             opt_outs: Arc::new(OptOutList::new(&self.own_source().path)),
-            retry: self.settings.retry.clone(),
         };
         let policy = rules.policy.clone();
         let (sender, queue) = unbounded();
@@ -190,13 +189,11 @@ impl Agent<'_> {
     pub(crate) fn context(&self) -> RelayContext {
         RelayContext {
             intake: Intake {
-                routes: self.server.settings.routes.clone(),
                 vendors: vec![("d".into(), Arc::new(TestVendor))],
                 policy: self.policy.clone(),
             },
             dispatcher: self.dispatcher.clone(),
             state_dir: self.server.state_dir(),
-            wiped_after: self.server.settings.retention.bodies,
             poll: Duration::from_secs(5),
             enough: vec![("d".into(), 16)],
         }

@@ -11,7 +11,8 @@ use crate::base::json;
 use crate::base::text::limits;
 use crate::base::text::lines::{Line, LineError, Lines};
 
-pub(crate) fn message(text: &str) -> Result<NewMessage, FieldError> {
+/// Parses one line. An error names the field, but never quotes its value.
+pub fn message(text: &str) -> Result<NewMessage, FieldError> {
     match parse(text.as_bytes()) {
         Err(_) if text.trim_start().starts_with('[') => Err(FieldError::new(
             "",

@@ -228,7 +228,7 @@ impl NewMessage {
             .filter(|size| size.outside_ksx1001 > 0)
             .map(ToString::to_string);
         let remarks = rare_characters
-            .chain(render::warnings(settings, &outgoing))
+            .chain(render::kakao::audience_warning(settings, &outgoing))
             .collect();
         Ok(Accepted {
             message,

@@ -13,7 +13,7 @@ const THIRTEEN_DIGITS: std::ops::Range<i64> = 1_000_000_000_000..10_000_000_000_
 /// What is wrong with one field. Never repeats a recipient or a payload.
 #[derive(Clone, Debug, PartialEq, thiserror::Error)]
 #[error("{}", format::about(field, problem))]
-pub(crate) struct FieldError {
+pub struct FieldError {
     /// Empty if the error concerns the whole message.
     pub(crate) field: String,
     pub(crate) problem: String,

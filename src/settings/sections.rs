@@ -178,23 +178,11 @@ pub struct SourceSettings {
     pub ca_file: Option<PathBuf>,
 }
 
-/// The kinds of database that can hold a shared outbox.
-pub(crate) enum SharedDatabase {
-    Postgres,
-}
-
 impl SourceSettings {
     /// Whether this is a valid source name. `outbox` is reserved for the built-in source.
     pub fn can_be_called(name: &str) -> bool {
         let fits = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'_');
         (1..=40).contains(&name.len()) && name.bytes().all(fits) && name != "outbox"
-    }
-
-    pub(crate) fn database(&self) -> Option<SharedDatabase> {
-        match self.url.split_once("://")?.0 {
-            "postgres" | "postgresql" => Some(SharedDatabase::Postgres),
-            _ => None,
-        }
     }
 
     /// The way to send instead, if this is a URL of MySQL or MariaDB in any framework's spelling. It
@@ -210,10 +198,11 @@ impl SourceSettings {
             return Err(advice.to_owned());
         }
 
-        match self.database().ok_or(NOT_A_URL)? {
-            SharedDatabase::Postgres => {
+        match self.url.split_once("://") {
+            Some(("postgres" | "postgresql", _)) => {
                 PostgresUrl::validate_setting(&self.url, self.ca_file.as_deref())
             }
+            _ => Err(NOT_A_URL.to_owned()),
         }
     }
 

@@ -42,7 +42,6 @@ pub(crate) use self::page::{Language, ListResults, Spreadsheet};
 use crate::base::current::Current;
 use crate::base::health::{CRASHED, Thread};
 use crate::config::ListenSettings;
-use crate::jobs::LargeRun;
 use crate::operations::Operator;
 use crate::operations::access::who;
 use crate::store::outbox::waker::Waker;
@@ -398,8 +397,6 @@ fn answer(operator: &Operator, head: &Head, body: &[u8], who: &str, on_socket: b
     let _ = crate::base::kill::point("api-before-answer");
 
     match head.path().strip_prefix("/v1/ask/") {
-        // A command asks with an empty body whether this release takes a large run.
-        Some(_) if on_socket && head.path() == LargeRun::PATH => ask::json(200, &()),
         Some(name) if on_socket => ask::by_name(operator, name, body, who),
         _ if page::takes(head) => page::answer(operator, head, body),
         _ => api::answer(operator, head, body, who),

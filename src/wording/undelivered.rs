@@ -45,7 +45,7 @@ mod tests {
     #[test]
     fn every_failure_at_bizppurio_has_a_reason() {
         let bare = explain_code(Language::Ko, ReasonCode::Undelivered);
-        for row in REPORT_CODES {
+        for row in &*REPORT_CODES {
             let meaning = explain(Language::Ko, Reason::parse(&row.reason()));
             assert_ne!(meaning, bare, "{}", row.code);
         }

@@ -123,12 +123,7 @@ impl Shop {
         let settings: onceward::internal::config::Settings = settings.parse().expect("settings");
         let mut connection = onceward::internal::outbox::Server::new(&settings.sources[0]);
         connection
-            .reassign(
-                &"other".into(),
-                &"me".into(),
-                "noon",
-                Duration::from_secs(30),
-            )
+            .reassign("other", "me", "noon", Duration::from_secs(30))
             .expect("answered");
     }
 }

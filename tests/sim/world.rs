@@ -474,7 +474,6 @@ impl World {
         let rules = Rules {
             policy: policy.clone(),
             opt_outs,
-            retry: settings.retry.clone(),
         };
         let wakers = Wakers::default();
         let waker = wakers.add().map_err(|error| error.to_string())?;
@@ -484,13 +483,11 @@ impl World {
         DISPATCHER.set(Some(dispatcher));
         let shared = RelayContext {
             intake: Intake {
-                routes: settings.routes.clone(),
                 vendors: vec![("gateway".into(), vendor.clone())],
                 policy: policy.clone(),
             },
             dispatcher: handle.clone(),
             state_dir: settings.agent.state_dir.clone(),
-            wiped_after: settings.retention.bodies,
             poll: Duration::from_secs(5),
             enough: Vec::new(),
         };

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use onceward::NewMessage;
 use onceward::internal::operations::read_lines;
+use onceward::{NewMessage, Refusal};
 use onceward_wire::BODY_BYTES_MAX;
 use serde_json::value::{RawValue, to_raw_value};
 
@@ -55,7 +55,7 @@ fn object_text(body: &[u8]) -> Result<&str, String> {
 }
 
 fn validate(json: &str) -> Parsed {
-    let message = read_lines(json).map_err(|refusal| refusal.to_string())?;
+    let message = read_lines(json).map_err(|error| Refusal::from(error).to_string())?;
     message.validate()?;
     Ok(message)
 }

@@ -103,7 +103,6 @@ impl Adapter for BizPpurioSettings {
         let webhook = matches!(self.reports, Reports::Webhook(_));
         Capabilities {
             neutral: Some(NeutralChannels {
-                text: true,
                 alimtalk: true,
                 brand: true,
             }),

@@ -55,7 +55,6 @@ impl Adapter for HttpSettings {
     fn capabilities(&self) -> Capabilities {
         Capabilities {
             neutral: self.neutral.map(|_| NeutralChannels {
-                text: true,
                 alimtalk: false,
                 brand: false,
             }),

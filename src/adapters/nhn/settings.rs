@@ -114,7 +114,6 @@ impl Adapter for NhnSettings {
     fn capabilities(&self) -> Capabilities {
         Capabilities {
             neutral: Some(NeutralChannels {
-                text: true,
                 alimtalk: true,
                 brand: false,
             }),

@@ -67,7 +67,6 @@ impl Adapter for SolapiSettings {
     fn capabilities(&self) -> Capabilities {
         Capabilities {
             neutral: Some(NeutralChannels {
-                text: true,
                 alimtalk: true,
                 brand: false,
             }),

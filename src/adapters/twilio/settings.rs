@@ -118,7 +118,6 @@ impl Adapter for TwilioSettings {
     fn capabilities(&self) -> Capabilities {
         Capabilities {
             neutral: Some(NeutralChannels {
-                text: true,
                 alimtalk: false,
                 brand: false,
             }),

@@ -110,7 +110,8 @@ impl Planner<'_> {
     /// has no quick retry after it.
     fn is_costly_to_fail(&self, destination: &Destination, waiting: &Waiting) -> bool {
         let is_retry = waiting.attempts > 0;
-        let ends_quick_retries = is_retry && waiting.attempts >= self.rules.retry.quick.times;
+        let quick_retries = self.rules.policy.settings().retry.quick.times;
+        let ends_quick_retries = is_retry && waiting.attempts >= quick_retries;
 
         ends_quick_retries || destination.is_trial(&waiting.message.kind, self.mono)
     }
@@ -146,12 +147,12 @@ impl Planner<'_> {
         let name = &destination.name;
         let kinds = destination.unclear_kinds();
         if !self.is_quiet_time() {
-            return self.turn.due_of_another_kind(name, &kinds);
+            return self.turn.due_of_another_kind(name, &kinds, i64::MIN);
         }
 
         let fresh = self
             .turn
-            .due_of_another_kind_since(name, &kinds, self.fresh_since_ms())?;
+            .due_of_another_kind(name, &kinds, self.fresh_since_ms())?;
         if !fresh.is_empty() {
             return Ok(fresh);
         }

@@ -57,7 +57,7 @@ impl Planner<'_> {
             self.turn.add_retry_doubt(done.id, doubt)?;
         }
 
-        let retry = &self.rules.retry;
+        let retry = &self.rules.policy.settings().retry;
         let mut next = next_status(outcome, on_unknown, done.attempt, retry, self.now.ms);
         if next.status == Status::Pending
             && let Some(window) = self.retry_window(done.id, destination)?

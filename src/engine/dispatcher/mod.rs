@@ -63,7 +63,7 @@ use self::trouble::Trouble;
 use crate::adapters::Vendor;
 use crate::base::health::Thread;
 use crate::base::{channel, clock};
-use crate::config::{RetrySettings, Settings};
+use crate::config::Settings;
 use crate::engine::destination::Destination;
 use crate::model::message::{Message, MessageId, Sending};
 use crate::policy::Policy;
@@ -102,8 +102,6 @@ pub struct Rules {
     pub policy: Arc<Policy>,
     /// The opt-out list.
     pub opt_outs: Arc<OptOutList>,
-    /// The retry schedule.
-    pub retry: RetrySettings,
 }
 
 /// Owns `inbox.db` and decides which requests start.
@@ -154,9 +152,8 @@ impl Dispatcher {
         inbox.region = settings.agent.region;
         let epoch = Epoch::resume(&inbox, now, mono);
 
-        let Recovered { closed, shared } =
-            clean_up(&mut inbox, settings, now.ms, &rules.policy, sends)
-                .map_err(|error| DbError::new(inbox.path(), error))?;
+        let Recovered { closed, shared } = clean_up(&mut inbox, now.ms, &rules.policy, sends)
+            .map_err(|error| DbError::new(inbox.path(), error))?;
 
         let (events, receiver) = unbounded();
         let opt_outs = OptOutSync::start(rules.opt_outs.clone(), &mut inbox, settings.agent.region);

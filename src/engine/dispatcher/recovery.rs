@@ -20,11 +20,11 @@ pub(super) struct Recovered {
 /// been sent, so it becomes ERROR, unless a report settles it.
 pub(super) fn clean_up(
     inbox: &mut Inbox,
-    settings: &Settings,
     now_ms: i64,
     policy: &Policy,
     sends: bool,
 ) -> rusqlite::Result<Recovered> {
+    let settings = policy.settings();
     let turn = inbox.begin(now_ms, &policy.day(now_ms))?;
     systemd::extending_timeout("checking destination names", || {
         turn.follow_renames(settings)

@@ -166,7 +166,6 @@ impl Dispatcher {
         self.stored_states = vec![DestinationState::default(); reload.workers.len()];
         self.workers = reload.workers; // the old workers exit, because their queues close
         self.rules.policy = reload.policy;
-        self.rules.retry = settings.retry.clone();
         self.failover.reconfigure(&settings);
 
         (reload.on_switch)();

@@ -110,7 +110,6 @@ impl Rig {
         let rules = Rules {
             policy: Arc::new(Policy::new(&settings)),
             opt_outs: Arc::new(OptOutList::new(&folder.path().join("outbox.db"))),
-            retry: settings.retry.clone(),
         };
         let vendor = Arc::new(FakeVendor {
             deduplicates: text.contains("idempotency_header"),

@@ -118,16 +118,8 @@ impl Dispatcher {
         }
 
         if trouble.needs_clean_up {
-            let policy = &self.rules.policy;
             let now_ms = clock::wall_ms();
-            let cleaned = clean_up(
-                &mut self.inbox,
-                policy.settings(),
-                now_ms,
-                policy,
-                self.sends,
-            );
-            if let Err(error) = cleaned {
+            if let Err(error) = clean_up(&mut self.inbox, now_ms, &self.rules.policy, self.sends) {
                 self.inbox.distrust_wal();
                 return Err(DbError::new(self.inbox.path(), error));
             }

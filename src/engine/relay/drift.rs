@@ -140,7 +140,7 @@ impl Link {
     /// Turns a changed row into a new message, which the inbox will hold as a key conflict.
     fn correction(&self, row: &Row) -> Arrival {
         let mut message = row.message.clone();
-        route::assign(&mut message, &self.context.intake.routes);
+        route::assign(&mut message, &self.context.settings().routes);
 
         let damage = row
             .initial

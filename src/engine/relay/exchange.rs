@@ -74,7 +74,7 @@ impl Link {
             let wanted = Wanted {
                 most: claims.min(updates.limit),
                 busy,
-                routes: &self.context.intake.routes,
+                routes: &self.context.settings().routes,
                 advertising: self.context.intake.policy.advertises_anywhere(clock::now()),
             };
             rows = self
@@ -162,7 +162,8 @@ impl Link {
             return Ok(());
         }
 
-        let before_ms = inbox::forgotten_before_ms(&self.inbox, self.context.wiped_after)?;
+        let wiped_after = self.context.settings().retention.bodies;
+        let before_ms = inbox::forgotten_before_ms(&self.inbox, wiped_after)?;
         let is_retained = |id: &str| inbox::is_retained(&self.inbox, id).unwrap_or(true);
 
         let mut has_more = self.outbox.delete_old(before_ms, &is_retained)?;

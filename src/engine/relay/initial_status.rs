@@ -18,8 +18,6 @@ use crate::store::outbox::{Place, Row};
 
 /// The settings and adapters that validate new messages.
 pub struct Intake {
-    /// Maps kinds to destinations.
-    pub routes: Vec<crate::config::Route>,
     /// The adapters, by destination.
     pub vendors: Vec<(String, Arc<dyn Vendor>)>,
     /// The sending rules.
@@ -46,7 +44,7 @@ impl Intake {
         health: &Health,
     ) -> Judged {
         let mut message = row.message;
-        route::assign(&mut message, &self.routes);
+        route::assign(&mut message, &self.policy.settings().routes);
 
         let (mut initial, rendered) = match row.initial {
             Some(InitialStatus::Hold(holds)) if original_key(&message.dedup_key).is_some() => {

@@ -49,6 +49,7 @@ pub use self::initial_status::Intake;
 use self::shared::Membership;
 use crate::base::clock;
 use crate::base::current::Current;
+use crate::config::Settings;
 use crate::engine::dispatcher::{NamesVersion, ToDispatcher};
 use crate::model::condition::SourceCondition;
 use crate::store::inbox::{SourceKind, Turn};
@@ -81,12 +82,16 @@ pub struct RelayContext {
     pub dispatcher: ToDispatcher,
     /// The state directory. No rows are claimed while its disk is nearly full.
     pub state_dir: PathBuf,
-    /// How long a finished message keeps its text.
-    pub wiped_after: Duration,
     /// Poll interval when nothing wakes the relay.
     pub poll: Duration,
     /// For each destination, how many messages to claim from a shared outbox ahead of the workers.
     pub enough: Vec<(String, u32)>,
+}
+
+impl RelayContext {
+    fn settings(&self) -> &Settings {
+        self.intake.policy.settings()
+    }
 }
 
 /// One outbox's relay.

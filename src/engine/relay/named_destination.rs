@@ -23,7 +23,7 @@ impl Link {
         // Lists and the page fill in the route's destination themselves.
         let is_ours =
             row.dedup_key.starts_with(list_keys::PREFIX) || row.kind == route::MANUAL_KIND;
-        if is_ours && route::destination(&self.context.intake.routes, &row.kind) == Some(name) {
+        if is_ours && route::destination(&self.context.settings().routes, &row.kind) == Some(name) {
             return None;
         }
         Some(row.destination.clone())

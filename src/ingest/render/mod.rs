@@ -245,11 +245,6 @@ pub(crate) fn final_texts(settings: &Settings, message: &Message) -> Vec<FinalTe
     content.final_texts(to.as_ref(), limits.as_ref())
 }
 
-/// What is wrong with a rendered message, but does not stop it.
-pub(crate) fn warnings(settings: &Settings, message: &Message) -> Vec<String> {
-    Vec::from_iter(kakao::audience_warning(settings, message))
-}
-
 fn strictest(input: &Message, is_advertising: bool) -> Class {
     if is_advertising {
         Class::Advertising
@@ -311,14 +306,10 @@ fn fit_channels(content: &mut Neutral, destination: &DestinationSettings) -> Res
         if !channels.brand {
             content.brand = None;
         }
-        if !channels.text {
-            content.text = None;
-        }
 
         if content.kakao_type().is_none() && content.text.is_none() {
-            let field = if channels.text { "text" } else { "alimtalk" };
             let detail = format!(
-                "the destination {} does not support the message's channel, and the message has no {field:?} to send instead",
+                "the destination {} does not support the message's channel, and the message has no \"text\" to send instead",
                 destination.name
             );
             return Err(Unfit::new(ReasonCode::MissingField.with(detail)));

@@ -20,7 +20,6 @@ use crate::model::content::{FinalText, Number, Template, typed_break};
 use crate::model::message::Class;
 use crate::model::recipient::Region;
 use crate::operations::messages::intake::enqueue::Put;
-use crate::operations::messages::queries::named::Found;
 use crate::operations::opt_outs::verdict;
 use crate::operations::{Enqueue, Kind, Operator, Refusal, Request};
 use crate::policy::{Policy, route};
@@ -207,13 +206,11 @@ impl SingleMessage {
             return Ok(None);
         };
 
-        let message = match operator.find(&*operator.read()?, &key, Some(OWN)) {
-            Ok(Found::Taken(record) | Found::Elsewhere(record, _)) => record.message,
-            Ok(Found::InOutbox(message, ..)) => message,
-            Err(refusal) if refusal.kind == Kind::NotFound => return Ok(None),
-            Err(refusal) => return Err(refusal),
-        };
-        Ok(Some(message.message_id.to_string()))
+        match operator.find(&*operator.read()?, &key, Some(OWN)) {
+            Ok(found) => Ok(Some(found.into_record().message.message_id.to_string())),
+            Err(refusal) if refusal.kind == Kind::NotFound => Ok(None),
+            Err(refusal) => Err(refusal),
+        }
     }
 
     fn compose(

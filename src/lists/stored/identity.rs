@@ -33,7 +33,7 @@ use crate::store::inbox;
 use crate::store::inbox::identity::missing::MissingPeriod;
 use crate::store::inbox::rules::holds::whole_list::ListHold;
 use crate::store::outbox::OWN;
-use crate::store::outbox::batches::{Definition, Written};
+use crate::store::outbox::batches::Definition;
 
 /// A batch as it is stored before an upload.
 pub(crate) struct Batch {
@@ -293,19 +293,9 @@ fn new_definition(
         destination: options.destination.clone(),
         is_advertising: options.advertising,
         at: options.at.clone(),
-        not_before_ms: None,
         created_at_ms: clock::wall_ms(),
-        revision: 0,
-        expires_at_ms: None,
-        written: Written::default(),
-        last_update: None,
-        has_lost_secret: false,
-        last_time_ms: None,
-        leads: BTreeSet::new(),
-        deadlines_ms: BTreeSet::new(),
-        has_had_sending_day: false,
         is_from_job: options.is_job,
-        notice: None,
+        ..Definition::default()
     })
 }
 

@@ -1,12 +1,12 @@
 //! Counts the backlog. Counting a million messages takes half a second, and every open page polls
 //! every few seconds, so a large count is cached for ten times as long as it took.
 
-use std::sync::{Mutex, PoisonError};
 use std::time::Instant;
 
 use rusqlite::Connection;
 
 use crate::base::clock;
+use crate::base::current::SharedCell;
 use crate::model::lifecycle::Status;
 use crate::model::message::DestinationName;
 use crate::operations::Operator;
@@ -30,7 +30,7 @@ pub(crate) struct Backlog {
 }
 
 /// A large count, and its expiry.
-pub(crate) type Cached<T> = Mutex<Option<(Instant, T)>>;
+pub(crate) type Cached<T> = SharedCell<Option<(Instant, T)>>;
 
 pub(crate) type ResultsByKind = Vec<(String, Results)>;
 
@@ -41,7 +41,7 @@ impl Operator {
         reader: &Connection,
         now_ms: i64,
     ) -> rusqlite::Result<ResultsByKind> {
-        let mut last = self.last_day.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut last = self.last_day.lock();
         let begun = clock::mono();
         if let Some((until, counts)) = &*last
             && begun < *until
@@ -60,10 +60,7 @@ impl Operator {
 
     /// Counts the backlog. Concurrent callers share a cached count.
     pub(crate) fn backlog(&self, reader: &Connection, now_ms: i64) -> rusqlite::Result<Backlog> {
-        let mut last = self
-            .last_count
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner);
+        let mut last = self.last_count.lock();
 
         // One snapshot: a message that goes from SENDING back to PENDING must be in one of the
         // counts.
@@ -92,7 +89,7 @@ impl Operator {
         }
         let backlog = Backlog {
             loads,
-            for_clock: inbox::wait_for_clock(reader, now_ms)?,
+            for_clock: inbox::wait_for_clock(reader, now_ms, u32::MAX)?,
             later,
         };
 

@@ -179,15 +179,15 @@ impl Figures {
             series.into_iter().collect(),
         );
 
-        let threads = Thread::ALL.map(|thread| {
-            let name = thread.name().to_owned();
+        let threads = Thread::ALL.iter().map(|thread| {
+            let name = thread.as_str().to_owned();
             let is_ok = !facts.overview.failing_threads.contains(&name);
             (vec![("thread", name)], flag(is_ok))
         });
         self.gauge(
             "thread_ok",
             "0 if a thread of this kind failed within the last two minutes.",
-            threads.into(),
+            threads.collect(),
         );
     }
 

@@ -74,9 +74,7 @@ impl ListOptOuts {
         let recipient = self.recipient.as_deref();
         let mut rows = match recipient {
             Some(recipient) => suppress::newest(&find(operator, &[recipient])?, before, limit),
-            None => in_outbox(operator, |outbox| {
-                suppress::list(outbox, None, before, limit)
-            })?,
+            None => in_outbox(operator, |outbox| suppress::list(outbox, before, limit))?,
         };
 
         let mut about_jobs = String::new();

@@ -42,6 +42,7 @@ use crate::base::current::{Current, SharedCell};
 use crate::config::{DestinationSettings, Settings};
 use crate::engine::dispatcher::{Dispatcher, Event, Rules, ToDispatcher};
 use crate::net::client::date::server_of;
+use crate::policy::Policy;
 use crate::service::maintenance::{Maintenance, OwnFiles};
 use crate::service::problems::Recorder;
 use crate::store::db::guard::{Guard, Writers};
@@ -112,6 +113,7 @@ impl Agent {
         let lock = Lock::take(state_dir)?;
         let mut inbox = open_and_migrate(state_dir)?;
         let settings = &source_names::admit(settings, mode)?;
+        parts.policy = Arc::new(Policy::new(settings));
         check_right_to_send(&mut inbox, settings, mode)?;
 
         let guards = vec![
@@ -131,7 +133,6 @@ impl Agent {
         let rules = Rules {
             policy: parts.policy.clone(),
             opt_outs,
-            retry: settings.retry.clone(),
         };
         let queues = std::mem::take(&mut parts.queues);
         let (dispatcher, to_dispatcher) =

@@ -126,13 +126,11 @@ impl Parts {
 
         Arc::new(RelayContext {
             intake: Intake {
-                routes: settings.routes.clone(),
                 vendors,
                 policy: self.policy.clone(),
             },
             dispatcher: dispatcher.clone(),
             state_dir: settings.agent.state_dir.clone(),
-            wiped_after: settings.retention.bodies,
             poll: settings.relay.poll,
             enough,
         })

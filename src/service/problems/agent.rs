@@ -138,7 +138,7 @@ impl Survey<'_> {
         }
 
         for failure in dispatcher.health.failures() {
-            let thread = failure.thread.name();
+            let thread = failure.thread.as_str();
             let headline = failure.headline();
             add(&mut found, ThreadFailed, Critical, thread, headline)
                 .because(failure.cause)

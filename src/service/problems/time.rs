@@ -5,7 +5,7 @@ use crate::base::clock::{self, Fault};
 use crate::base::text::format;
 use crate::model::problem::ProblemKind::{ClockDiffers, ClockUntrusted};
 use crate::model::problem::Severity::{Notice, Warning};
-use crate::store::inbox::queries::overview::wait_for_clock_up_to;
+use crate::store::inbox::queries::overview::wait_for_clock;
 use crate::store::inbox::rules::views::COUNT_MAX;
 
 impl Survey<'_> {
@@ -15,7 +15,7 @@ impl Survey<'_> {
             return Ok(());
         }
 
-        let count = wait_for_clock_up_to(self.inbox, self.now_ms, COUNT_MAX)?;
+        let count = wait_for_clock(self.inbox, self.now_ms, COUNT_MAX)?;
         let effect = if count == 0 {
             "messages that depend on the time may have to wait".to_owned()
         } else {

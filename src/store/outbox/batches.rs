@@ -22,7 +22,7 @@ use crate::store::inbox::{self, Turn};
 
 /// The settings of a batch, from its first upload or its last update. A definition has no personal
 /// data, and is never deleted.
-#[derive(Clone, Serialize, Deserialize)]
+#[derive(Clone, Default, Serialize, Deserialize)]
 pub(crate) struct Definition {
     pub(crate) name: String,
     /// The secret from which the digests in the keys are computed. Nobody can derive a phone number

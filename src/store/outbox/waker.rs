@@ -2,9 +2,11 @@
 
 use std::os::fd::OwnedFd;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 
 use rustix::event::{EventfdFlags, eventfd};
+
+use crate::base::current::SharedCell;
 
 /// Wakes one thread.
 #[derive(Clone, Debug)]
@@ -18,23 +20,20 @@ struct Inner {
 }
 
 /// The wakers of all running relays.
-#[derive(Clone, Debug, Default)]
-pub struct Wakers(Arc<Mutex<Vec<Weak<Inner>>>>);
+#[derive(Clone, Default)]
+pub struct Wakers(SharedCell<Vec<Weak<Inner>>>);
 
 impl Wakers {
     /// Creates and registers a waker.
     pub fn add(&self) -> std::io::Result<Waker> {
         let waker = Waker::new()?;
-        self.0
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .push(Arc::downgrade(&waker.0));
+        self.0.lock().push(Arc::downgrade(&waker.0));
         Ok(waker)
     }
 
     /// Wakes every relay, and forgets those that have ended.
     pub fn wake_all(&self) {
-        let mut wakers = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut wakers = self.0.lock();
         wakers.retain(|waker| {
             let Some(inner) = waker.upgrade() else {
                 return false;

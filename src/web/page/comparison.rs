@@ -16,7 +16,6 @@ use crate::model::fingerprint::canonical;
 use crate::model::message::Class;
 use crate::operations::Refusal;
 use crate::operations::messages::actions::correction::Part;
-use crate::operations::messages::queries::named::Found;
 use crate::operations::messages::queries::show::Story;
 use crate::store::inbox::Record;
 use crate::store::inbox::rules::latest::newer_versions;
@@ -149,10 +148,8 @@ impl Visit<'_> {
     fn version<'s>(&self, story: &'s Story) -> Result<Version<'s>, Refusal> {
         let id = &story.message.message_id;
         let source = Some(story.message.source.as_str());
-        let mut record = match self.operator.find(&*self.operator.read()?, id, source)? {
-            Found::Taken(record) | Found::Elsewhere(record, _) => record,
-            Found::InOutbox(message, source, _) => Record::not_ingested(message, &source),
-        };
+        let found = self.operator.find(&*self.operator.read()?, id, source)?;
+        let mut record = found.into_record();
         if record.rendered.is_none() && !record.status.is_finished() {
             record.rendered = Some(render::predict(
                 &self.operator.settings,

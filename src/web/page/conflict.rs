@@ -319,10 +319,7 @@ impl Visit<'_> {
         let found = self
             .operator
             .find(&*self.operator.read()?, &message.message_id, None)?;
-        let own_key = match found {
-            Found::Taken(record) | Found::Elsewhere(record, _) => record.message.dedup_key,
-            Found::InOutbox(message, ..) => message.dedup_key,
-        };
+        let own_key = found.into_record().message.dedup_key;
         let Some(key) = original_key(&own_key) else {
             return Ok(None);
         };

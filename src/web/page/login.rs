@@ -172,8 +172,7 @@ fn ask_for_link(words: &Words) -> &'static str {
     )
 }
 
-/// A notice with the status 401, and a link to the home page. A browser that comes from another site
-/// withholds a cookie that is not [`reissued`] yet, and sends it on that click.
+/// A notice with the status 401, and a link to the home page.
 fn unauthorized(words: &Words, title: &str, text: &str) -> Answer {
     let values = context! { title, text, offers_home => true };
     render(401, "said.html", words, values)

@@ -3,6 +3,8 @@
 
 mod table;
 
+use std::sync::LazyLock;
+
 use self::table::RANGES;
 use crate::adapters::code_tables::{self as class, CodeRow};
 use crate::model::reason::ReasonCode;
@@ -84,44 +86,17 @@ const UNCERTAIN: Option<Delivery> = None;
 
 /// The result codes, sorted: one for each number in the table's ranges. An operator has to look up
 /// an unlisted code.
-pub(crate) const REPORT_CODES: &[ReportCode] = &{
-    let mut rows = [ReportCode {
-        code: 0,
-        delivery: UNCERTAIN,
-        meaning: "",
-    }; count()];
-
-    let mut range = 0;
-    let mut at = 0;
-    while range < RANGES.len() {
-        let (codes, delivery, meaning) = &RANGES[range];
-        let mut code = *codes.start();
-        while code <= *codes.end() {
-            rows[at] = ReportCode {
-                code,
-                delivery: *delivery,
-                meaning,
-            };
-            code += 1;
-            at += 1;
-        }
-        range += 1;
+pub(crate) static REPORT_CODES: LazyLock<Vec<ReportCode>> = LazyLock::new(|| {
+    let mut rows = Vec::new();
+    for (codes, delivery, meaning) in RANGES {
+        rows.extend(codes.clone().map(|code| ReportCode {
+            code,
+            delivery: *delivery,
+            meaning,
+        }));
     }
-
     rows
-};
-
-/// The number of codes in all ranges.
-const fn count() -> usize {
-    let mut range = 0;
-    let mut count = 0;
-    while range < RANGES.len() {
-        let (codes, ..) = &RANGES[range];
-        count += (*codes.end() - *codes.start()) as usize + 1;
-        range += 1;
-    }
-    count
-}
+});
 
 pub(super) fn rows() -> Vec<CodeRow> {
     let class = |row: &ReportCode| match row.delivery {
@@ -159,7 +134,7 @@ mod tests {
     #[test]
     fn the_table_is_in_order_and_found() {
         assert!(REPORT_CODES.is_sorted_by(|a, b| a.code < b.code));
-        for row in REPORT_CODES {
+        for row in &*REPORT_CODES {
             assert_eq!(look_up(&row.code.to_string()), Some(row));
         }
         assert_eq!(look_up("1000"), None);

@@ -50,10 +50,7 @@ impl Request for Reschedule {
         let reader = operator.read()?;
         let class = match operator.find(&reader, &self.message, self.source.as_deref())? {
             Found::Taken(record) => record.outgoing().class,
-            Found::InOutbox(mut message, ..)
-            | Found::Elsewhere(inbox::Record { mut message, .. }, _) => {
-                render::predict(settings, &mut message).class
-            }
+            other => render::predict(settings, &mut other.into_record().message).class,
         };
 
         let mut text = format!(
@@ -92,15 +89,10 @@ impl Reschedule {
 
         let by = By::new(who, Did::Reschedule, self.note.clone());
         let found = operator.find(&*operator.read()?, &self.message, source)?;
-        if let Found::InOutbox(message, source, _)
-        | Found::Elsewhere(
-            inbox::Record {
-                message, source, ..
-            },
-            _,
-        ) = found
-            && operator.is_shared(&source)
+        if let Found::InOutbox(record, _) | Found::Elsewhere(record, _) = found
+            && operator.is_shared(&record.source)
         {
+            let (message, source) = (record.message, record.source);
             // The agent would take a person's request for the application's, and hold the message.
             if !self.is_from_application
                 && let Some(refusal) = past_deadline(&message, not_before_ms)

@@ -10,12 +10,13 @@
 //! is committed before that stop reads anything.
 
 use std::collections::{HashSet, VecDeque};
+use std::sync::MutexGuard;
 use std::sync::atomic::{AtomicI64, Ordering};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use rusqlite::Connection;
 
 use crate::base::clock;
+use crate::base::current::SharedCell;
 use crate::config::Settings;
 use crate::model::lifecycle::Status;
 use crate::operations::{Filter, Operator, Refusal};
@@ -32,7 +33,7 @@ pub(super) const NEVER: i64 = i64::MAX;
 #[derive(Default)]
 pub(crate) struct Stops {
     /// The latest stops with their numbers, oldest first.
-    all: Mutex<VecDeque<(i64, Stop)>>,
+    all: SharedCell<VecDeque<(i64, Stop)>>,
     /// The number of the last. Reading it never waits for a write.
     last: AtomicI64,
 }
@@ -88,11 +89,7 @@ impl Operator {
 
     pub(super) fn stops_since(&self, since: i64) -> LaterStops<'_> {
         LaterStops {
-            all: self
-                .stops
-                .all
-                .lock()
-                .unwrap_or_else(PoisonError::into_inner),
+            all: self.stops.all.lock(),
             since,
             settings: &self.settings,
         }

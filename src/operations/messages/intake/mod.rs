@@ -2,6 +2,5 @@
 
 pub(crate) mod enqueue;
 pub(crate) mod known;
-pub(crate) mod lines;
 pub(crate) mod other_sources;
 pub(crate) mod unused;

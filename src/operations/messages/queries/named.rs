@@ -4,7 +4,6 @@ use rusqlite::Connection;
 
 use crate::base::kill;
 use crate::base::text::shell;
-use crate::model::message::Message;
 use crate::operations::sources::store::Timeout;
 use crate::operations::text::words;
 use crate::operations::{Kind, Operator, Refusal};
@@ -18,10 +17,17 @@ pub(crate) const MAY_MISS: &str = "Messages created after this copy was made are
 pub enum Found {
     /// In this agent's inbox.
     Taken(Record),
-    /// Not ingested yet: the message, its source, and any problem with that source.
-    InOutbox(Message, String, Option<String>),
+    /// Not ingested yet: the row, and any problem with its source.
+    InOutbox(Record, Option<String>),
     /// Claimed by another agent of a shared outbox: the row, and that agent's id.
     Elsewhere(Record, String),
+}
+
+impl Found {
+    pub(crate) fn into_record(self) -> Record {
+        let (Self::Taken(record) | Self::InOutbox(record, _) | Self::Elsewhere(record, _)) = self;
+        record
+    }
 }
 
 impl Operator {
@@ -61,7 +67,7 @@ impl Operator {
                         return Ok(Found::Elsewhere(record, agent));
                     }
                     let trouble = outbox.state().reason.clone();
-                    return Ok(Found::InOutbox(record.message, record.source, trouble));
+                    return Ok(Found::InOutbox(record, trouble));
                 }
                 Ok(None) => {}
                 Err(why) => {
@@ -123,7 +129,7 @@ impl Operator {
     ) -> Result<Record, Refusal> {
         match self.find(reader, name, source)? {
             Found::Taken(record) => Ok(record),
-            Found::InOutbox(_, source, why) => {
+            Found::InOutbox(Record { source, .. }, why) => {
                 let why = why.map(|why| format!(" ({why})")).unwrap_or_default();
                 let outbox = words::outbox(&source);
                 let then = if self.is_shared(&source) {

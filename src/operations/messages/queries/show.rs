@@ -175,8 +175,9 @@ impl Request for Show {
                 }
                 self.in_inbox(&telling(record))?
             }
-            Found::InOutbox(message, source, trouble) => {
-                self.in_outbox(operator, &obstacles, message, source, trouble.take())
+            Found::InOutbox(row, trouble) => {
+                let trouble = trouble.take();
+                self.in_outbox(operator, &obstacles, &row.message, &row.source, trouble)
             }
             Found::Elsewhere(record, agent) => {
                 self.at_other_agent(&telling(record), agent.clone())?
@@ -462,7 +463,7 @@ impl Details {
             payload: reveal.then(|| message.payload.clone()),
             input: (reveal && input.payload != message.payload).then(|| input.payload.clone()),
             message_type: rendered.map(|rendered| rendered.message_type.as_str().to_owned()),
-            warnings: render::warnings(&operator.settings, message),
+            warnings: Vec::from_iter(render::kakao::audience_warning(&operator.settings, message)),
             texts: if reveal && rendered.is_some() {
                 render::final_texts(&operator.settings, message)
             } else {

@@ -136,18 +136,9 @@ pub(super) fn undelivered_since(failure: &str, now_ms: i64) -> String {
     )
 }
 
-/// How many messages wait only because the clock may be wrong.
-pub(crate) fn wait_for_clock(inbox: &Connection, now_ms: i64) -> rusqlite::Result<u32> {
-    wait_for_clock_up_to(inbox, now_ms, u32::MAX)
-}
-
-/// Like [`wait_for_clock`], but counts at most `limit`. Such a delay is at most ten minutes, so
-/// this reads only that range of each queue in the index.
-pub(crate) fn wait_for_clock_up_to(
-    inbox: &Connection,
-    now_ms: i64,
-    limit: u32,
-) -> rusqlite::Result<u32> {
+/// How many messages wait only because the clock may be wrong, up to `limit`. Such a delay is at
+/// most ten minutes, so this reads only that range of each queue in the index.
+pub(crate) fn wait_for_clock(inbox: &Connection, now_ms: i64, limit: u32) -> rusqlite::Result<u32> {
     let urgencies = serde_json::to_string(&VALID_URGENCIES.collect::<Vec<_>>()).unwrap_or_default();
     inbox
         .prepare_cached(

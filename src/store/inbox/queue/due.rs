@@ -160,17 +160,8 @@ impl Turn<'_> {
     }
 
     /// The next due message whose kind is not in `kinds`. If there is none, tries each of `kinds`
-    /// in order until one has a due message.
-    pub fn due_of_another_kind(
-        &self,
-        destination: &DestinationName,
-        kinds: &[String],
-    ) -> rusqlite::Result<Vec<Waiting>> {
-        self.due_of_another_kind_since(destination, kinds, i64::MIN)
-    }
-
-    /// Like [`Turn::due_of_another_kind`], with the bound of [`Turn::due_since`].
-    pub(crate) fn due_of_another_kind_since(
+    /// in order until one has a due message. `since_ms` is the bound of [`Turn::due_since`].
+    pub(crate) fn due_of_another_kind(
         &self,
         destination: &DestinationName,
         kinds: &[String],

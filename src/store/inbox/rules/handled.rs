@@ -27,7 +27,7 @@ pub(crate) fn is_result_handled(
         (Status::Failed, _) => ProblemKind::Rejected,
         (Status::Expired, _) => ProblemKind::Expired,
         (Status::Sent, Some(Delivery::Undelivered)) => ProblemKind::Undelivered,
-        // See `src/store/inbox/results/lost_fallback.rs`.
+        // See `src/store/inbox/rules/lost_fallback.rs`.
         (Status::Sent, None) if is_handled(inbox, message_id, ProblemKind::Undelivered)? => {
             return Ok(true);
         }

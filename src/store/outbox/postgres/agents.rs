@@ -46,8 +46,8 @@ impl Server {
     /// timeout.
     pub fn reassign(
         &mut self,
-        from: &String,
-        to: &String,
+        from: &str,
+        to: &str,
         last_seen: &str,
         longest: Duration,
     ) -> Result<Reassigned, DbError> {
@@ -61,7 +61,7 @@ impl Server {
             let seen = typed::query_one(
                 client,
                 "SELECT extract(epoch FROM clock_timestamp() - seen_at)::bigint FROM onceward.agent WHERE id = $1 FOR UPDATE",
-                &[from],
+                &[&from],
             )
             .await?;
             let seen_s: Option<i64> = seen.get(0);
@@ -83,7 +83,7 @@ impl Server {
                                             claimed_at_ms = onceward.now_ms(), is_aside = false
                   WHERE status = 'PENDING' AND EXISTS (SELECT FROM onceward.agent WHERE id = $1 AND seen_at IS NOT NULL
                                                           AND compared IS DISTINCT FROM onceward.server_id())",
-                &[from, to, &forgotten],
+                &[&from, &to, &forgotten],
             )
             .await?;
 
@@ -94,7 +94,7 @@ impl Server {
                 "UPDATE onceward.outbox SET reason = $2
                   WHERE status = 'PUBLISHING' AND claimed_by <> $1 AND reason IS NULL AND EXISTS (
                     SELECT FROM onceward.agent WHERE id = $1 AND seen_at IS NOT NULL AND compared IS DISTINCT FROM onceward.server_id())",
-                &[from, &forgotten],
+                &[&from, &forgotten],
             )
             .await?;
 
@@ -104,7 +104,7 @@ impl Server {
                 "UPDATE onceward.outbox AS row SET status = 'PENDING', claimed_by = NULL, claimed_at_ms = NULL
                   WHERE claimed_by = $1 AND status = 'PUBLISHING' AND NOT onceward.is_doubtful(row)
                     AND EXISTS (SELECT FROM onceward.agent WHERE id = $1 AND compared = onceward.server_id())",
-                &[from],
+                &[&from],
             )
             .await?;
 
@@ -114,18 +114,18 @@ impl Server {
                 "UPDATE onceward.outbox SET status = 'PUBLISHING', claimed_by = $2, claimed_at_ms = onceward.now_ms(),
                         reason = concat_ws('; ', $3, substring(reason FROM $4))
                   WHERE claimed_by = $1 AND status IN ('PUBLISHING', 'PUBLISHED', 'ERROR')",
-                &[from, to, &reason, &kept_holds()],
+                &[&from, &to, &reason, &kept_holds()],
             )
             .await?;
 
             typed::execute(
                 client,
                 "UPDATE onceward.agent SET seen_at = NULL, compared = onceward.server_id() WHERE id = $1",
-                &[from],
+                &[&from],
             )
             .await?;
             if has_jobs {
-                typed::execute(client, super::jobs::PASS_ON, &[from, to]).await?;
+                typed::execute(client, super::jobs::PASS_ON, &[&from, &to]).await?;
             }
             client.batch_execute("COMMIT").await?;
             Ok(Reassigned::Done { doubtful, held: held + claimed, free })

@@ -82,17 +82,8 @@ impl SharedStore for Server {
         Ok(script + fence)
     }
 
-    fn reassign(
-        &mut self,
-        from: &str,
-        to: &str,
-        last_seen: &str,
-        longest: Duration,
-    ) -> Result<Reassigned, DbError> {
-        Server::reassign(self, &from.to_owned(), &to.to_owned(), last_seen, longest)
-    }
-
     forward! {
+        Server => reassign(from: &str, to: &str, last_seen: &str, longest: Duration) -> Reassigned;
         Server => has_all_keys() -> bool;
         Server => batch_definitions() -> Vec<String>;
         Server => define_batches(definitions: &[(String, String)], replaceable: &[String]) -> ();

@@ -4,8 +4,8 @@
 //! `src/engine/relay/shared/`, and `src/store/outbox/postgres/mod.rs` explains why no two agents
 //! send the same message.
 //!
-//! To support another database, implement [`SharedStore`] in a folder beside `postgres/`, and add
-//! its URL scheme to [`SharedDatabase`]. The compiler then names the two places that select it.
+//! To support another database, implement [`SharedStore`] in a folder beside `postgres/`, and select
+//! it by its URL's scheme in [`connect`] and in the settings' validation.
 
 mod member;
 mod opt_outs;
@@ -23,7 +23,7 @@ pub(crate) use self::store::SharedStore;
 pub(crate) use self::types::Among;
 pub(crate) use self::types::{ImportCounts, OptOutChange, PauseOrders, ReportLog, SearchPage};
 pub(crate) use self::types::{Reassigned, SharedRow, SharingAgent};
-use crate::config::{SharedDatabase, SourceSettings};
+use crate::config::SourceSettings;
 use crate::store::db::DbError;
 
 /// How long after its last stored heartbeat an agent can no longer start a request. It covers the
@@ -33,15 +33,12 @@ pub(crate) const SILENCE_MIN: Duration = Duration::from_secs(45);
 /// The store of a `[[source]]`, which connects on first use. Fails only if this build does not
 /// support its database.
 pub(crate) fn connect(source: &SourceSettings) -> Result<Box<dyn SharedStore>, DbError> {
-    let unusable = |reason| Err(DbError::unusable(source.name.as_ref(), reason));
-    match source.database() {
-        #[cfg(feature = "postgres")]
-        Some(SharedDatabase::Postgres) => Ok(Box::new(super::postgres::Server::new(source))),
-        #[cfg(not(feature = "postgres"))]
-        Some(SharedDatabase::Postgres) => {
-            unusable("this program was built without PostgreSQL support")
-        }
-        None => unusable("its URL names no supported database"),
+    cfg_select! {
+        feature = "postgres" => Ok(Box::new(super::postgres::Server::new(source))),
+        _ => Err(DbError::unusable(
+            source.name.as_ref(),
+            "this program was built without PostgreSQL support",
+        )),
     }
 }
 

@@ -10,7 +10,6 @@ use rusqlite::Connection;
 use serde::{Deserialize, Serialize};
 
 use self::search::Matches;
-use crate::model::recipient::Region;
 use crate::policy::consent::OptOut;
 use crate::store::inbox::opt_outs::OptOutRow;
 
@@ -49,18 +48,8 @@ impl Listed {
     }
 }
 
-/// Up to `limit` opt-outs with an id below `before`, newest first, optionally of one recipient.
-pub(crate) fn list(
-    outbox: &Connection,
-    recipient: Option<&str>,
-    before: i64,
-    limit: u32,
-) -> rusqlite::Result<Vec<Listed>> {
-    if let Some(text) = recipient {
-        let matches = Matches::of_recipients(outbox, None, Region::KOREA, &[text])?;
-        return Ok(newest(&matches, before, limit));
-    }
-
+/// Up to `limit` opt-outs with an id below `before`, newest first.
+pub(crate) fn list(outbox: &Connection, before: i64, limit: u32) -> rusqlite::Result<Vec<Listed>> {
     let mut select =
         outbox.prepare_cached("SELECT * FROM suppress WHERE id < ?1 ORDER BY id DESC LIMIT ?2")?;
     select
@@ -71,7 +60,7 @@ pub(crate) fn list(
 }
 
 pub(crate) fn with_id(outbox: &Connection, id: i64) -> rusqlite::Result<Option<Listed>> {
-    let newest = list(outbox, None, id.saturating_add(1), 1)?.pop();
+    let newest = list(outbox, id.saturating_add(1), 1)?.pop();
     Ok(newest.filter(|row| row.id == id))
 }
 

@@ -5,7 +5,7 @@ use rusqlite::Result;
 use super::head::HeadReader;
 use super::*;
 use crate::model::message::LogPosition;
-use crate::model::recipient;
+use crate::model::recipient::{self, Region};
 use crate::store::db;
 use crate::store::inbox::opt_outs::alias::Salts;
 use crate::store::inbox::opt_outs::{Change, Entry, Identity, Update};
@@ -87,7 +87,7 @@ fn is_found(outbox: &Connection, inbox: Option<&Connection>, recipient: &str) ->
 
 /// The recipient and the time of each row, oldest row first.
 fn listed(outbox: &Connection) -> Result<Vec<(String, i64)>> {
-    let rows = list(outbox, None, i64::MAX, 99)?.into_iter().rev();
+    let rows = list(outbox, i64::MAX, 99)?.into_iter().rev();
     Ok(rows
         .map(|row| (row.recipient, row.at_ms - NOW_MS))
         .collect())
