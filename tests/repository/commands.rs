@@ -104,10 +104,12 @@ fn section(command: &[&str]) -> String {
         ),
         None => (rest, ""),
     };
-    let mut page = format!(
-        "\n### {}\n\n{summary}.{link}\n\n```text\n{rest}\n```\n",
-        command.join(" ")
-    );
+    let name = command.join(" ");
+    let mut page = format!("\n### {name}\n\n{summary}.{link}\n");
+    // A usage line says nothing if the command has no option or argument of its own.
+    if rest.trim_end_matches(" <COMMAND>") != format!("Usage: onceward {name} [OPTIONS]") {
+        page += &format!("\n```text\n{rest}\n```\n");
+    }
 
     for name in names(subcommands) {
         page += &section(&[command, &[name]].concat());
