@@ -28,7 +28,8 @@ pub(crate) use self::outcome::{Erased, Leftover, Remainder};
 use self::sweep::Sweep;
 use crate::base::{clock, kill};
 use crate::lists::erased_conditions::erase_conditions;
-use crate::model::recipient::RecipientSearch;
+use crate::model::recipient::RecipientError::{Length, NotAPhoneNumber};
+use crate::model::recipient::{RecipientSearch, strict};
 use crate::operations::maintenance::purge;
 use crate::operations::text::words;
 use crate::operations::{Kind, Operator, Refusal, Request};
@@ -56,11 +57,20 @@ impl Request for Erase {
     type Answer = Erased;
 
     fn answer(&self, operator: &Operator, who: &str) -> Result<Erased, Refusal> {
-        let customer = RecipientSearch::whole(&self.to, operator.settings.agent.region)
-            .map_err(|error| Refusal::in_field(Kind::BadData, "to", error.to_string()))?;
+        let region = operator.settings.agent.region;
+        let customer = RecipientSearch::whole(&self.to, region);
+        let by = By::new(who, Did::Erase, None);
+
+        // A mistyped number is refused only if no message has it.
+        if let Err(error) = strict::parse(&self.to, region) {
+            let is_mistyped = matches!(error, Length(_) | NotAPhoneNumber);
+            let mut count = Sweep::new(operator, customer.clone(), by.clone(), false);
+            if !is_mistyped || count.pass()? == 0 {
+                return Err(Refusal::in_field(Kind::BadData, "to", error.to_string()));
+            }
+        }
         operator.require_adopted()?;
 
-        let by = By::new(who, Did::Erase, None);
         let mut sweep = Sweep::new(operator, customer.clone(), by.clone(), self.confirm);
         let with_conditions = if self.confirm {
             erase_conditions(operator, &customer)?

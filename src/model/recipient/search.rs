@@ -1,10 +1,7 @@
 //! Finds a recipient among stored spellings. Databases narrow the rows by their last four
 //! characters, and `matches` decides.
 
-use super::{
-    Confidence, Recipient, RecipientError, Region, frozen, keys, keys_with_payload, spelling,
-    strict,
-};
+use super::{Confidence, Recipient, Region, frozen, keys, keys_with_payload, spelling, strict};
 
 /// The minimum length of a whole number. With fewer digits, a search may mean the end of a longer
 /// one.
@@ -58,15 +55,15 @@ impl RecipientSearch {
     }
 
     /// A search for exactly one recipient.
-    pub(crate) fn whole(text: &str, region: Region) -> Result<Self, RecipientError> {
+    pub(crate) fn whole(text: &str, region: Region) -> Self {
         let mut search = Self {
             suffix: None,
             ..Self::new(text, region)
         };
-        if let Recipient::Phone(phone) = strict::parse(text, region)? {
+        if let Ok(Recipient::Phone(phone)) = strict::parse(text, region) {
             search.needle = last(&phone.e164, NEEDLE_CHARS);
         }
-        Ok(search)
+        search
     }
 
     /// Whether it also finds the recipients that only end with its text.

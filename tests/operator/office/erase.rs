@@ -85,6 +85,27 @@ fn search_and_erase_find_every_spelling_and_nobody_else() {
 }
 
 #[test]
+fn a_mistyped_number_is_erased_only_if_a_message_has_it() {
+    let world = World::new();
+    let typos = ["010-7777-432", "010-7777-43210", "010-777O-4321"];
+    for to in typos.into_iter().chain([NUMBER]) {
+        world.insert_with(to, &[("recipient", &format!("'{to}'")), LATER]);
+    }
+    let _agent = world.start();
+    let kept = || world.rows("inbox", "SELECT count(recipient) FROM v_record");
+    wait("they are ingested", || kept() == "4");
+
+    for to in ["010-7777-431", "010-7777-4321, 010-7777-432"] {
+        world.exits(65, &["erase", "--to", to, "--yes"]);
+    }
+    for (to, left) in typos.into_iter().zip(["3", "2", "1"]) {
+        world.exits(0, &["erase", "--to", to, "--yes"]);
+        assert_eq!(kept(), left, "{to}");
+    }
+    assert_eq!(found(&world, NUMBER), 1);
+}
+
+#[test]
 fn search_follows_the_region() {
     let world = World::new();
     let settings = std::fs::read_to_string(world.path("onceward.toml")).unwrap();
