@@ -7,7 +7,7 @@ use crate::from_0_3_0::GATEWAY;
 use crate::from_0_4_0::{is_adopted_in_doubt, restore_off_site_snapshot, world_with_mirror};
 use crate::from_0_6_0::send_these_too;
 use crate::from_0_10_0::{rebuilt_world, stored_world};
-use crate::inspect::execute;
+use crate::inspect::{execute, query};
 use crate::support::{Agent, World, reason, run, wait};
 
 const RELEASE: &str = "0.18.0";
@@ -93,6 +93,18 @@ fn a_return_to_a_text_that_it_has_replaced_is_noticed() {
 
     let returned = "SELECT status FROM inbox WHERE parent = 'moved' AND message_id GLOB 'ow-vr*'";
     wait("it is held", || world.rows("inbox", returned) == "HELD");
+}
+
+#[test]
+fn its_mirror_is_migrated_without_a_command() {
+    let world = world_with_mirror(RELEASE);
+    let mirror = world.path("state/mirrors/clinic.mirror.db");
+    let version = "SELECT value = 7 FROM outbox_meta WHERE key = 'schema'";
+    assert_eq!(query(&mirror, version), "1");
+
+    let _agent = world.start();
+    fixture::wait_for_status(&mirror, "clinic-new", "SENT");
+    assert_eq!(query(&mirror, version), "0");
 }
 
 #[test]

@@ -12,6 +12,7 @@ use super::cursor::{Cursor, Missed, application_time_ms};
 use super::{ANCHORS, Existing, Log, LogRow, Review, files};
 use crate::base::clock;
 use crate::model::reason::ReasonCode;
+use crate::store::db::migrate::OUTBOX;
 use crate::store::db::{self, DbError, FilePlace, Use};
 use crate::store::outbox::Source;
 use crate::store::outbox::sqlite::{self, Durability, OutboxFile};
@@ -100,6 +101,9 @@ impl Mirror {
 
     pub(crate) fn open(source: &Source) -> Result<Self, DbError> {
         let file = OutboxFile::open(&source.path, Use::Own)?;
+        // An earlier format lacks the notes by which a copy tells a return from a retry.
+        OUTBOX.migrate(&mut OUTBOX.open(&source.path, Use::Own)?, &source.path)?;
+
         // Triggers are off, because they would refuse an invalid row, which must be parked. Commits
         // need no sync, because the claim that follows a copy syncs it.
         file.connection()
