@@ -23,7 +23,7 @@ use crate::store::outbox::follow::files;
 const NO_REPAIR: &str = "Do not repair a database with sqlite3, which can lose messages silently";
 
 /// What `restore` and `init` say after they have replaced a lost `outbox.db`.
-pub(crate) const LOST_OUTBOX: &str = "The rows of outbox.db that the agent had not read are lost. If programs write to that file, \
+pub(crate) const LOST_OUTBOX: &str = "The rows of outbox.db that the agent had not read may be lost. If programs write to that file, \
     insert those messages, cancellations and opt-outs again, under the same keys, before you start the agent.";
 
 /// What `init` and `adopt` say about a rebuilt inbox.
