@@ -611,11 +611,11 @@ fn without_its_inbox_the_list_does_not_deny_a_refusal() {
 }
 
 #[test]
-fn the_manuals_step_before_a_downgrade_turns_the_refusals_into_opt_outs() {
+fn the_changelogs_step_before_a_downgrade_turns_the_refusals_into_opt_outs() {
     let (world, _agent) = shop();
     read(&world, [(1, "N"), (2, "Y"), (3, "N")]);
 
-    let page = include_str!("../../../docs/administrators/upgrades.md");
+    let page = include_str!("../../../CHANGELOG.md");
     let step = page
         .lines()
         .find(|line| line.contains("FROM v_opt_out"))
