@@ -103,8 +103,7 @@ fn its_mirror_is_migrated_without_a_command() {
     assert_eq!(query(&mirror, version), "1");
 
     let _agent = world.start();
-    fixture::wait_for_status(&mirror, "clinic-new", "SENT");
-    assert_eq!(query(&mirror, version), "0");
+    wait("it is migrated", || query(&mirror, version) == "0");
 }
 
 #[test]
