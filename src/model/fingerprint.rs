@@ -46,6 +46,12 @@ pub(crate) fn tells_apart(a: &str, b: &str) -> bool {
     a != b && version(a).is_some() && version(a) == version(b)
 }
 
+/// Whether two rows' kind, recipient and payload are one content. A retry's equal bytes need no hash.
+pub(crate) fn is_same(a: [&str; 3], b: [&str; 3]) -> bool {
+    let of = |[kind, recipient, payload]: [&str; 3]| of_parts(kind, recipient, payload);
+    a == b || !tells_apart(&of(a), &of(b))
+}
+
 /// The key that a conflicting message was inserted with. The inbox stores such a message as
 /// `KEY#FINGERPRINT`.
 pub(crate) fn original_key(stored_key: &str) -> Option<&str> {

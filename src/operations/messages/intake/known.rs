@@ -1,6 +1,7 @@
 //! The status of messages that `enqueue` finds already known. Without it, a repeat of a cancelled
 //! message looks like a success.
 
+use std::cell::LazyCell;
 use std::collections::BTreeMap;
 
 use rusqlite::{Connection, OptionalExtension};
@@ -138,10 +139,11 @@ pub(super) fn statuses(
     messages: &[NewMessage],
     results: &[Put],
 ) -> BTreeMap<String, Status> {
+    let reader = LazyCell::new(|| operator.read().ok());
     let in_inbox = |message_id: &str| {
-        let reader = operator.read().ok()?;
-        let ids = inbox::named(&reader, message_id, None).ok()?;
-        Some(inbox::records(&reader, &ids).ok()?.first()?.status)
+        let reader = reader.as_ref()?;
+        let ids = inbox::named(reader, message_id, None).ok()?;
+        Some(inbox::records(reader, &ids).ok()?.first()?.status)
     };
 
     let status = |(message, result): (&NewMessage, &Put)| {

@@ -32,7 +32,6 @@ use super::row::{Identity, Purpose, UNREADABLE, hash};
 use super::{Log, LogRow, Mirror, Page, ignored};
 use crate::base::{clock, kill};
 use crate::config::Settings;
-use crate::model::fingerprint;
 use crate::model::reason::{Holds, ReasonCode};
 use crate::store::db::{DbError, Lossy, dropped_sync};
 use crate::store::inbox::{self, queries::usage::deleted_until_ms};
@@ -264,19 +263,17 @@ impl<'a> Copier<'a> {
         } else {
             &row.dedup_key
         };
-        let known_fingerprint: Option<String> = self
+        let repeats_first: Option<bool> = self
             .mirror
             .prepare_cached("SELECT kind, recipient, payload FROM outbox WHERE dedup_key = ?1")?
-            .query_row([key], |known| {
-                let kind: String = known.lossy(0)?;
-                let recipient: String = known.lossy(1)?;
-                let payload: String = known.lossy(2)?;
-                Ok(fingerprint::of_parts(&kind, &recipient, &payload))
+            .query_row([key], |first| {
+                let [kind, recipient, payload] = [0, 1, 2].map(|at| first.lossy::<String>(at));
+                Ok(row.has_content([&kind?, &recipient?, &payload?]))
             })
             .optional()?;
 
         // Hold any message that this row may have been meant to cancel or reschedule.
-        match (row.purpose(), &known_fingerprint) {
+        match (row.purpose(), repeats_first) {
             (Purpose::InvalidRequest, _) => ignored::dispute(self.mirror, &row.dedup_key)?,
             (Purpose::Message, Some(_)) if self.cursor.columns.may_be_a_request(row) => {
                 self.cursor.columns.has_held_rows = true;
@@ -289,7 +286,7 @@ impl<'a> Copier<'a> {
         }
 
         let mut skipped = None;
-        match (row.purpose(), known_fingerprint) {
+        match (row.purpose(), repeats_first) {
             // Any other request is copied, because the inbox may have its key from the source's
             // former outbox.
             (Purpose::Request, None) if matches!(self.treatment(row)?, Treatment::TooOld) => {}
@@ -297,7 +294,7 @@ impl<'a> Copier<'a> {
                 self.note_difference(row)?;
                 self.insert_request(row, &identity)?;
             }
-            (_, Some(known)) if !fingerprint::tells_apart(&known, &row.fingerprint()) => {
+            (_, Some(true)) => {
                 self.note_difference(row)?;
                 if self.may_be_news(row)? {
                     self.insert_message(row, key, None)?;
@@ -305,7 +302,7 @@ impl<'a> Copier<'a> {
                     self.count_duplicate(row);
                 }
             }
-            (_, Some(_)) => {
+            (_, Some(false)) => {
                 if matches!(self.treatment(row)?, Treatment::Send | Treatment::Hold(_)) {
                     ignored::note_cancelled_correction(self.mirror, self.source, row)?;
                 }

@@ -111,8 +111,8 @@ pub(super) fn is_retry(mirror: &Connection, row: &LogRow, now_ms: i64) -> Result
     let sql = format!(
         "SELECT 1 FROM outbox_conflict WHERE dedup_key = ?1
          UNION ALL SELECT 1 FROM outbox_meta WHERE key = 'repeated:' || ?1
-         UNION ALL SELECT 1 FROM ({FIRST}) WHERE status IN ('PENDING', 'PUBLISHING', 'PUBLISHED') AND time_ms > created_at_ms
-                      AND abs(time_ms * 1.0 - ifnull(nullif(?2, 0), ?3)) > {SAME_TIME_MS}"
+         UNION ALL SELECT 1 FROM ({FIRST}) WHERE abs(time_ms * 1.0 - ifnull(nullif(?2, 0), ?3)) > {SAME_TIME_MS}
+                      AND time_ms > created_at_ms AND status IN ('PENDING', 'PUBLISHING', 'PUBLISHED')"
     );
     let created_ms = row.plausible_created_ms().unwrap_or(now_ms);
     let values = params![row.dedup_key, row.not_before_ms, created_ms];
@@ -179,8 +179,8 @@ fn is_cancelled(mirror: &Connection, key: &Value) -> Result<bool> {
     mirror
         .prepare_cached(
             "SELECT 1 FROM outbox WHERE dedup_key = ?1 AND (status = 'CANCELLED' AND reason GLOB 'WITHDRAWN:*'
-                 OR status IN ('PENDING', 'PUBLISHING', 'PUBLISHED') AND EXISTS (
-                   SELECT 1 FROM outbox_request WHERE dedup_key = ?1 AND result IS NULL AND action = 'cancel' AND message_id IS NOT NULL))",
+                 OR EXISTS (SELECT 1 FROM outbox_request WHERE dedup_key = ?1 AND result IS NULL AND action = 'cancel' AND message_id IS NOT NULL)
+                    AND status IN ('PENDING', 'PUBLISHING', 'PUBLISHED'))",
         )?
         .exists([key])
 }

@@ -159,11 +159,13 @@ impl LogRow {
     }
 
     pub(super) fn fingerprint(&self) -> String {
-        fingerprint::of_parts(
-            &text(&self.kind),
-            &text(&self.recipient),
-            &text(&self.payload),
-        )
+        let [kind, recipient, payload] = [&self.kind, &self.recipient, &self.payload].map(text);
+        fingerprint::of_parts(&kind, &recipient, &payload)
+    }
+
+    pub(super) fn has_content(&self, other: [&str; 3]) -> bool {
+        let [kind, recipient, payload] = [&self.kind, &self.recipient, &self.payload].map(text);
+        fingerprint::is_same([&kind, &recipient, &payload], other)
     }
 
     /// The creation time, if a working clock can have shown it.

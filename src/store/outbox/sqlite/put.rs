@@ -111,9 +111,10 @@ fn put_all(tx: &Connection, messages: &[Message]) -> rusqlite::Result<Vec<Insert
 
 fn put_one(tx: &Connection, message: &Message) -> rusqlite::Result<Inserted> {
     let original = original_of(tx, &message.dedup_key)?;
+    let content = [&*message.kind, &message.recipient, &message.payload];
     let same = original
         .as_ref()
-        .filter(|first| !fingerprint::tells_apart(&first.fingerprint(), &fingerprint::of(message)));
+        .filter(|one| fingerprint::is_same([&one.kind, &one.recipient, &one.payload], content));
     // The trigger decides whether a repeat is a retry. It compares bytes, so it gets the original's.
     let (recipient, payload) = match same {
         None => (&message.recipient, &message.payload),
@@ -140,9 +141,7 @@ fn put_one(tx: &Connection, message: &Message) -> rusqlite::Result<Inserted> {
         message.traceparent,
         message.created_at_ms,
     ];
-    let inserted = insert.query_row(values, |row| row.get("message_id"));
-
-    let inserted = inserted.optional();
+    let inserted = insert.query_row(values, |row| row.get(0)).optional();
     if let (Some(first), Ok(_)) = (same, &inserted) {
         return Ok(Inserted::Same(first.message_id.clone()));
     }
@@ -167,12 +166,6 @@ struct Original {
     kind: String,
     recipient: String,
     payload: String,
-}
-
-impl Original {
-    fn fingerprint(&self) -> String {
-        fingerprint::of_parts(&self.kind, &self.recipient, &self.payload)
-    }
 }
 
 fn original_of(tx: &Connection, key: &str) -> rusqlite::Result<Option<Original>> {
