@@ -215,6 +215,11 @@ fn an_applications_sound_tables_and_triggers_fail_no_backup() {
     application.execute("ATTACH ?1 AS queue", [path]).unwrap();
     let schema = "CREATE TABLE queue.notes (id); CREATE TRIGGER queue.t AFTER INSERT ON queue.notes BEGIN SELECT 1; END";
     application.execute_batch(schema).unwrap();
+    // A table whose name is in CP949, as an older Windows program writes it.
+    let renamed = "CREATE TABLE queue.members (id); PRAGMA writable_schema = ON;
+        UPDATE queue.sqlite_schema SET name = CAST(x'c8b8bff8' AS TEXT), tbl_name = CAST(x'c8b8bff8' AS TEXT),
+               sql = 'CREATE TABLE ' || CAST(x'c8b8bff8' AS TEXT) || ' (id)' WHERE name = 'members'";
+    application.execute_batch(renamed).unwrap();
     drop(application);
 
     let sound = backup(&world, &world.path("usb"), "2");

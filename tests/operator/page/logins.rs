@@ -38,6 +38,19 @@ impl Page {
 }
 
 #[test]
+fn a_revoked_login_is_not_told_that_it_has_expired() {
+    let page = Page::with(|_| {});
+    let lost = page.log_in(&["--name", "lost"]);
+    let id = page.login_id("lost");
+    page.world.exits(0, &["logins", "revoke", &id]);
+
+    let korean = format!("{}Accept-Language: ko\r\n", lost.headers);
+    let said = page.ask("GET /", &korean, "").body;
+    assert!(said.contains("로그인이 종료되었습니다"), "{said}");
+    assert!(!said.contains("만료") && !said.contains('`'), "{said}");
+}
+
+#[test]
 fn logout_and_revocation_end_only_the_chosen_login() {
     let page = Page::with(|_| {});
     let [desk, lost, former] =

@@ -26,6 +26,23 @@ fn succeeds(world: &World, arguments: &[&str]) -> String {
 }
 
 #[test]
+fn a_type_of_message_that_the_vendor_refuses_is_a_proven_failure() {
+    let world = world(WEBHOOK);
+    world.faults(&["code=3015"]);
+    let _agent = world.start();
+
+    let id = insert(&world, "refused", &text_of("refused"));
+    wait("an outcome", || {
+        ["FAILED", "ERROR"].contains(&&*world.status(&id))
+    });
+    assert_eq!(world.status(&id), "FAILED");
+
+    world.faults(&[]);
+    succeeds(&world, &["resend", "refused"]);
+    wait("the copy", || world.vendor.ledger().totals().accepted == 1);
+}
+
+#[test]
 fn only_proven_failures_are_copied_and_only_once() {
     let world = world(WEBHOOK);
     let _agent = world.start();

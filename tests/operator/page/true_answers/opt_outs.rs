@@ -7,6 +7,16 @@ use crate::support::wait;
 const COUNT: &str = "SELECT count(*) FROM suppress";
 
 #[test]
+fn a_refusal_of_advertising_is_not_said_to_stop_all_messages() {
+    let page = shop();
+    let refusal = ["suppress", "add", "010-2000-0001", "--class", "ADVERTISING"];
+    page.world.exits(0, &refusal);
+
+    let shown = page.log_in(&[]).get("/opt-outs");
+    assert!(shown.contains("of the kind that their row"), "{shown}");
+}
+
+#[test]
 #[ignore = "needs Chromium and chromedriver"]
 fn a_mistyped_opt_out_is_lifted_after_a_question() {
     let page = shop();
